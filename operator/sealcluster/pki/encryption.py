@@ -9,6 +9,7 @@ import base64
 import binascii
 import secrets
 from collections.abc import Iterator
+from functools import lru_cache
 from typing import Any
 
 from sealcluster.api.conditions import Reason
@@ -47,6 +48,7 @@ resources:
 """
 
 
+@lru_cache(8)
 def check_encryption(text: str, source: str) -> str:
     """Return the text. Raises TerminalError if API servers would not start with it. `source` names it, because the text itself is secret."""
     try:
@@ -67,16 +69,19 @@ def check_encryption(text: str, source: str) -> str:
     return text
 
 
+@lru_cache(8)
 def encryption_keys(text: str) -> tuple[str, ...]:
     """Return the keys in a checked configuration, in base64."""
     return tuple(str(key["secret"]) for document in yaml_reader.load(text, _LARGEST) for key in _keys(document)) if text else ()
 
 
+@lru_cache(8)
 def key_names(text: str) -> tuple[str, ...]:
     """Return the names of the keys that encrypt Secrets, the one in use first; none if API servers encrypt them in another way, or not at all."""
     return tuple(str(key["name"]) for key in _keys_in_use(_documents(text)[0]))
 
 
+@lru_cache(8)
 def key_in_use(text: str) -> tuple[str, ...]:
     """Return the key that encrypts Secrets, in base64; none if API servers encrypt them in another way, or not at all."""
     return tuple(str(key["secret"]) for key in _keys_in_use(_documents(text)[0])[:1])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from functools import lru_cache
 
 import yaml
 
@@ -27,7 +28,12 @@ def configured(config: bytes) -> dict[str, str]:
 
 def in_manifest(manifest: bytes) -> dict[str, str]:
     """Return the flags in a manifest."""
-    return dict(_FLAG.findall(manifest.decode())) if b"- --" in manifest else {}
+    return dict(_flags(manifest))
+
+
+@lru_cache(64)
+def _flags(manifest: bytes) -> tuple[tuple[str, str], ...]:
+    return tuple(_FLAG.findall(manifest.decode()))
 
 
 def of(machine: Machine) -> dict[str, str]:
