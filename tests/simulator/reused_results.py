@@ -5,9 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import Any
 
-from sealcluster.core.reuse import LastResults
 from sealcluster.core.view import ClusterView
 
 EVERY = int(os.environ.get("SIM_REPLAN_EVERY", "10"))
@@ -21,8 +19,7 @@ def is_sampled(seed: int) -> bool:
 
 def outdated(view: ClusterView) -> Iterator[str]:
     """Yield a violation for each result of the view that a copy without any cache does not confirm."""
-    fresh = replace(view, cached=LastResults(), hosts={name: replace(host) for name, host in view.hosts.items()})
-    key: tuple[Any, ...]
+    fresh = replace(view, hosts={name: replace(host) for name, host in view.hosts.items()})
     for key, kept in view.results.items():
         function, *arguments = key
         if function(fresh, *arguments) != kept:

@@ -8,7 +8,6 @@ import ipaddress
 import re
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from datetime import timedelta
-from functools import lru_cache
 from typing import Annotated, Any
 
 from pydantic import AfterValidator, BeforeValidator, Field, Strict, StringConstraints
@@ -178,7 +177,6 @@ Duration = Annotated[str, matching(DURATION_PATTERN, _DURATION_MESSAGE, max_leng
 _SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86_400, "w": 7 * 86_400, "y": 365 * 86_400}
 
 
-@lru_cache(64)
 def duration(text: str) -> timedelta:
     """Parses `10y`, `2w`, `30d`, `12h`, `90s` or `1h30m`. A year has 365 days, as in certificates."""
     if re.fullmatch(DURATION_PATTERN, text) is None:

@@ -150,8 +150,6 @@ class SSHOverride(ApiModel):
 
 def effective_ssh(common: SSHSettings, override: SSHOverride | None, port: int | None) -> SSHSettings:
     """Returns the SSH settings of one host: `common`, overridden field by field."""
-    if override is None and port in (None, common.port):
-        return common
     own = override or SSHOverride()
     keys = own.host_keys or HostKeysOverride()
     become = own.become or BecomeOverride()

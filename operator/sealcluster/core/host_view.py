@@ -28,10 +28,7 @@ def unless_ended(outage: Outage | None) -> Outage | None:
 @with_clocks
 @dataclass(frozen=True)
 class HostView:
-    """One host: its entry in the spec and in the inventory, and its last observation or the error that prevented it.
-
-    The fields that change with time alone are not compared (see `core.reuse`).
-    """
+    """One host: its entry in the spec and in the inventory, and its last observation or the error that prevented it."""
 
     name: str
     spec: Host | None = None

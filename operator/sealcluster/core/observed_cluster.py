@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.activities import Activity, cluster_activities
@@ -24,7 +24,7 @@ from sealcluster.core.paths import API_SERVER_MANIFEST
 from sealcluster.core.plan import Action, Failure, Hold, Problem
 from sealcluster.core.pod_network import NetworkVerdict
 from sealcluster.core.ports import PKI
-from sealcluster.core.reuse import LastResults, Results, cached_property, with_clocks
+from sealcluster.core.reuse import cached_property, with_clocks
 from sealcluster.core.state import StateRecord
 from sealcluster.core.waits import Wait, for_health
 
@@ -59,10 +59,6 @@ def is_add_on(spec: SealClusterSpec, image: ImageInfo) -> bool:
     return image.type == "application" and image.labels.get(ADD_ON) == "true" and not has_commands
 
 
-def _digest_of_tree(tree: RegistryTree) -> str:
-    return digest(tree.digest_source)
-
-
 @dataclass(frozen=True, slots=True)
 class BackupView:
     """The cluster's folder in its S3 store."""
@@ -78,10 +74,7 @@ class BackupView:
 @with_clocks
 @dataclass(frozen=True)
 class ObservedCluster:
-    """The spec, the records and the observations. `core.view.ClusterView` adds what differs between them.
-
-    The fields that change with time alone are not compared (see `core.reuse`).
-    """
+    """The spec, the records and the observations. `core.view.ClusterView` adds what differs between them."""
 
     name: str
     namespace: str
@@ -154,12 +147,10 @@ class ObservedCluster:
     """Problems of the observation itself that concern no single host, such as a missing pull secret."""
     hold: Hold | None = None
     """Set while the records may be older than the cluster, or another manager has it."""
-    cached: LastResults = field(default_factory=LastResults, repr=False)
-    """Calls functions whose arguments rarely change, such as the spec, the images or the keys."""
 
     @cached_property
-    def results(self) -> Results:
-        """What `reusable` functions have derived from this view, or from an equal one before it."""
+    def results(self) -> dict[tuple[Any, ...], Any]:
+        """What `reusable` functions have derived from this view, or from an equal one before it, by function and arguments."""
         return {}
 
     def continue_from(self, former: ObservedCluster | None) -> None:
@@ -402,17 +393,17 @@ class ObservedCluster:
     def registry_tree(self) -> RegistryTree:
         """Content of the cluster's registry: that of all images, and of the versions that control planes take before, for the architectures of all
         hosts. A host whose architecture is unknown may have any."""
-        return self.cached(registry_content, self._served_images)
+        return registry_content(self._served_images)
 
     @cached_property
     def registry_digest(self) -> str:
         """Identity of that content."""
-        return self.cached(_digest_of_tree, self.registry_tree)
+        return digest(self.registry_tree.digest_source)
 
     @cached_property
     def deliveries(self) -> Mapping[str, tuple[str, ...]]:
         """The deliveries of which `registry_tree` consists: the paths of their links, by ID."""
-        return self.cached(deliveries_of, self._served_images)
+        return deliveries_of(self._served_images)
 
     @cached_property
     def _served_images(self) -> Mapping[str, tuple[ImageInfo, ...]]:

@@ -6,7 +6,6 @@ from collections import Counter
 from dataclasses import dataclass
 
 from sealcluster.core.facts import ObservedMember
-from sealcluster.core.reuse import reusable
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait, for_health
 
@@ -56,7 +55,6 @@ def _address(url: str) -> str:
     return url.removeprefix("https://").rpartition(":")[0]
 
 
-@reusable
 def foreign_members(view: ClusterView) -> frozenset[str]:
     """Hosts whose etcd member belongs to another etcd cluster, such as the one from before a restore.
 
@@ -71,7 +69,6 @@ def foreign_members(view: ClusterView) -> frozenset[str]:
     return frozenset(name for name, cluster_id in ids.items() if ours and cluster_id != ours)
 
 
-@reusable
 def etcd_state(view: ClusterView) -> EtcdState:
     """The state by the healthy answer with the longest member list. A partitioned member may have an outdated list."""
     foreign = foreign_members(view)

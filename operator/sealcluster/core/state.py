@@ -10,7 +10,6 @@ import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields, replace
 from enum import StrEnum
-from functools import cache
 from typing import Any, TypeVar
 
 from sealcluster.api.roles import SEALOS_ROLES
@@ -456,8 +455,6 @@ class StateRecord(Record):
 
     def knows(self, generation: Generation) -> bool:
         """True if this record has, or once had, this generation."""
-        if generation == self.current_generation:
-            return True
         ids = (*self.earlier_generations, self.current_generation.id)
         return generation.id in ids or generation.number < int(ids[0].partition(":")[0])
 
@@ -590,7 +587,6 @@ def _parse(kind: type[R], data: Mapping[str, Any]) -> R:
     return kind(**{k: v for k, v in data.items() if k in known}, unknown={k: v for k, v in data.items() if k not in known})
 
 
-@cache
 def _names(kind: type[Record]) -> frozenset[str]:
     """Names of the fields that are stored."""
     return frozenset(f.name for f in fields(kind)) - {"unknown"}

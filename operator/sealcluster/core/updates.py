@@ -10,7 +10,7 @@ from sealcluster.core.api_server_files import digests, present_digests, wanted_f
 from sealcluster.core.digest import digest, digest_items
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
-from sealcluster.core.images import ImageInfo, Revision, image_set, version_numbers
+from sealcluster.core.images import Revision, image_set, version_numbers
 from sealcluster.core.journal_steps import (
     INIT_SCRIPT,
     RETURN_JOB,
@@ -37,11 +37,11 @@ class Updates:
     @cached_property
     def revisions(self) -> Mapping[str, Revision]:
         """What the spec's rootfs and patch images install, by architecture."""
-        return self.view.cached(_revisions, self.view.images)
+        return {arch: Revision(image_set(images)) for arch, images in self.view.images.items()}
 
     def revision(self, host: HostView) -> Revision:
         """What the spec's images install on this host."""
-        return self.revisions.get(host.facts.arch if host.facts is not None else "") or Revision(())
+        return self.revisions.get(host.facts.arch if host.facts is not None else "", Revision(()))
 
     @cached_property
     def outdated(self) -> frozenset[str]:
@@ -57,12 +57,12 @@ class Updates:
     @cached_property
     def spec_settings(self) -> Mapping[str, str]:
         """The spec's settings that the cluster keeps in its own configuration, by path."""
-        return self.view.cached(_settings, id(self.view.spec), self.view.spec)
+        return api.settings(self.view.spec)
 
     @cached_property
     def settings(self) -> str:
         """Identity of these settings."""
-        return self.view.cached(digest_items, tuple(self.spec_settings.items()))
+        return digest_items(self.spec_settings.items())
 
     @cached_property
     def api_server_files(self) -> Mapping[str, File]:
@@ -194,15 +194,6 @@ class Updates:
         # Somebody may have installed another patch by hand. It matters only if we replace it, or if we installed it.
         parts = 3 if host.name in self.outdated or self.view.version in facts.previous_versions else 2
         return running[:parts] > wanted[:parts]
-
-
-def _settings(_identity: int, spec: api.SealClusterSpec) -> Mapping[str, str]:
-    """Return the spec's settings. The cache needs its identity, because specs are equal even if one has 0 and the other false."""
-    return api.settings(spec)
-
-
-def _revisions(images: Mapping[str, tuple[ImageInfo, ...]]) -> dict[str, Revision]:
-    return {arch: Revision(image_set(several)) for arch, several in images.items()}
 
 
 def _runs(facts: HostFacts, revision: Revision) -> bool:

@@ -113,18 +113,13 @@ def _differing_digests(view: ClusterView) -> dict[str, dict[str, str]]:
     """Return the digests of the key files of each host that has other keys than the records, by host and path."""
     if view.pki is None:
         return {}
-    ours = view.cached(_digests_of_records, view.pki)
+    ours = {path: hashlib.sha256(text.encode()).hexdigest() for path, text in observed_files(view.pki).items()}
     found = {}
     for host in witnesses(view):
         theirs = _key_digests(host)
         if not theirs.items() <= ours.items():
             found[host.name] = theirs
     return found
-
-
-def _digests_of_records(pki: PKI) -> dict[str, str]:
-    """Return the digests of the key files that a host with these keys has, by path."""
-    return {path: hashlib.sha256(text.encode()).hexdigest() for path, text in observed_files(pki).items()}
 
 
 def _key_digests(host: HostView) -> dict[str, str]:

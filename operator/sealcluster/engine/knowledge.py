@@ -22,7 +22,6 @@ from sealcluster.core.plan import Action, Failure, Hold, Problem
 from sealcluster.core.pod_network import NetworkVerdict
 from sealcluster.core.ports import PKI, ApiServer, HostTarget, SshWay, Workload
 from sealcluster.core.quorum import foreign_members
-from sealcluster.core.reuse import LastResults
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
@@ -79,7 +78,6 @@ class Knowledge:
     """See `ObservedCluster`."""
     troubled_at: float = float("-inf")
     """Monotonic time at which the API was last unreadable, or many hosts failed together."""
-    cached: LastResults = field(default_factory=LastResults)
     refused_logins: RefusedLogins = field(default_factory=RefusedLogins)
     reader: LearningReader = field(init=False)
     secrets: SecretCache = field(init=False)
@@ -221,7 +219,7 @@ class Knowledge:
             deleting=self.desired.deleting,
             drained=frozenset(self.drained),
             differences=dict(self.differences),
-            ca_hash=self.cached(self.ports.certs.ca_hash, self.pki) if self.pki else "",
+            ca_hash=self.ports.certs.ca_hash(self.pki) if self.pki else "",
             config_texts=dict(self.config_texts),
             rootfs_digest=known_rootfs_digest,
             kubeconfig=self.kubeconfig,
@@ -236,7 +234,6 @@ class Knowledge:
             managed_by=self.desired.managed_by,
             labels=dict(self.desired.labels),
             mask=self.mask,
-            cached=self.cached,
         )
 
 

@@ -1,4 +1,4 @@
-"""Gets the plan of every phase for each pass. A phase that cannot plan does not stop the others."""
+"""Asks each phase for its plan, unless the last one still holds. A phase that cannot plan does not stop the others."""
 
 from __future__ import annotations
 
@@ -82,7 +82,6 @@ def all_actions(plans: Mapping[str, PhasePlan]) -> Iterator[Action]:
 
 @reusable
 def _plan(view: ClusterView, phase: Phase) -> PhasePlan:
-    """Return the phase's plan. The phase plans again only if the view has changed, or if it has read a clock."""
     return phase.plan(view)
 
 

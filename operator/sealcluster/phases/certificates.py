@@ -281,8 +281,7 @@ def certificates_to_renew(view: ClusterView, host: HostView) -> tuple[str, ...]:
     While the operator's clock is wrong, those that are only due are left out: a third of their lifetime remains.
     """
     names = list(host.missing_certificates)
-    is_any_due = is_due(view, min(host.renewals.values(), default=None))
-    if is_any_due and not wrong_clock(view):
+    if is_due(view, min(host.renewals.values(), default=None)) and not wrong_clock(view):
         names += [name for name, time in host.renewals.items() if is_due(view, time)]
     return tuple(dict.fromkeys(names))
 

@@ -81,7 +81,6 @@ def key_names(text: str) -> tuple[str, ...]:
     return tuple(str(key["name"]) for key in _keys_in_use(_documents(text)[0]))
 
 
-@lru_cache(8)
 def key_in_use(text: str) -> tuple[str, ...]:
     """Return the key that encrypts Secrets, in base64; none if API servers encrypt them in another way, or not at all."""
     return tuple(str(key["secret"]) for key in _keys_in_use(_documents(text)[0])[:1])

@@ -10,6 +10,7 @@ import json
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from enum import StrEnum
+from functools import lru_cache
 
 from sealcluster.api import POWER_ANNOTATION, TAKE_OVER_ANNOTATION, SealClusterSpec
 from sealcluster.api.conditions import Reason
@@ -21,7 +22,6 @@ from sealcluster.core.objects import short_list
 from sealcluster.core.plan import Hold, Problem
 from sealcluster.core.ports import PKI
 from sealcluster.core.requests import open_request, with_refusal, with_served_digests
-from sealcluster.core.reuse import reusable
 from sealcluster.core.state import Refusal, StateRecord, Step
 from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
@@ -76,6 +76,7 @@ def spec_parts(spec: SealClusterSpec) -> dict[str, str]:
     return parts
 
 
+@lru_cache(8)
 def key_parts(pki: PKI) -> dict[str, str]:
     """Return the digests of the keys that can change."""
     return {
@@ -85,12 +86,12 @@ def key_parts(pki: PKI) -> dict[str, str]:
     }
 
 
+@lru_cache(8)
 def keys_digest(pki: PKI | None) -> str:
     """Return one digest of all keys that can change. It is empty while the cluster has no keys."""
     return _short_digest(key_parts(pki)) if pki is not None else ""
 
 
-@reusable
 def other_parts(view: ClusterView) -> dict[str, str]:
     """Return the digests of all parts of the records but the spec. What cannot be read now is left out."""
     state = view.state
@@ -104,7 +105,7 @@ def other_parts(view: ClusterView) -> dict[str, str]:
     if served := state.served.get(POWER_ANNOTATION):
         parts[_POWER] = served[-1]
     if view.pki is not None:
-        parts |= view.cached(key_parts, view.pki)
+        parts |= key_parts(view.pki)
     return parts
 
 

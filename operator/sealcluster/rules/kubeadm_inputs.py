@@ -142,7 +142,7 @@ def node_identity(view: ClusterView, host: HostView) -> NodeIdentity:
 
     They do not include other hosts, so a new host does not change the certificates of the others.
     """
-    names = view.cached(certificate_names, cluster_inputs(view))
+    names = certificate_names(cluster_inputs(view))
     moving = addresses_of_move(view, host)
     sans = tuple(dict.fromkeys((*names.api_server, host.node_ip, host.api_address, *moving)))
     runs_init = not view.initialized and view.init_host is not None and view.init_host.name == host.name

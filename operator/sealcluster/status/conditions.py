@@ -71,13 +71,8 @@ class Assessment:
 
     def masked(self, mask: SecretMask) -> "Assessment":
         """Return it without secrets in its messages."""
-        details = {kind: _masked_value(value, mask) for kind, value in self.details.items()}
+        details = {kind: ConditionValue(value.status, value.reason, mask(value.message)) for kind, value in self.details.items()}
         return replace(self, details=details, working=_masked(self.working, mask), blocked=_masked(self.blocked, mask))
-
-
-def _masked_value(value: ConditionValue, mask: SecretMask) -> ConditionValue:
-    message = mask(value.message)
-    return value if message == value.message else ConditionValue(value.status, value.reason, message)
 
 
 def _masked(cause: Cause | None, mask: SecretMask) -> Cause | None:
@@ -86,7 +81,7 @@ def _masked(cause: Cause | None, mask: SecretMask) -> Cause | None:
 
 def summarize(assessment: Assessment) -> dict[C, ConditionValue]:
     """All conditions of a SealCluster after one pass."""
-    details = {kind: assessment.details.get(kind) or ConditionValue.unknown() for kind in DETAILS}
+    details = {kind: assessment.details.get(kind, ConditionValue.unknown()) for kind in DETAILS}
     working = None if assessment.paused else _scheduler(assessment)
     blocked = None if assessment.paused or working else assessment.blocked
     if blocked and CATALOGUE[blocked.reason].nature is Nature.AWAITED:

@@ -33,8 +33,6 @@ from sealcluster.rules.power.messages import explained_error
 from sealcluster.status.add_ons import add_on_statuses, network_add_on_starts
 from sealcluster.status.conditions import HEALTH, Assessment, Cause, first_failing, summarize
 
-_NO_PLAN = PhasePlan()
-
 
 @dataclass(frozen=True, slots=True)
 class Step:
@@ -378,7 +376,7 @@ def _details(
     details[C.NETWORK_HEALTHY] = _network(view)
     for name, phase in phases.items():
         if type(phase).conditions is not Phase.conditions:  # most phases have none
-            details.update(_conditions(view, phase, plans.get(name, _NO_PLAN)))
+            details.update(_conditions(view, phase, plans.get(name, PhasePlan())))
     if view.initialized and not view.images:  # without the images nobody knows what should be on the hosts
         for kind in (C.REGISTRY_AVAILABLE, C.ENDPOINT_REACHABLE):
             if kind in details and details[kind].status is ConditionStatus.FALSE:

@@ -208,7 +208,7 @@ def keys_awaiting_backup(view: ClusterView) -> str | None:
         return None
     if view.pki is None:
         return None
-    keys = view.cached(keys_digest, view.pki)
+    keys = keys_digest(view.pki)
     return None if keys == view.state.backed_up_keys else keys
 
 
