@@ -6,6 +6,7 @@ from collections import Counter
 from dataclasses import dataclass
 
 from sealcluster.core.facts import ObservedMember
+from sealcluster.core.unknown import UNKNOWN, Answer
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait, for_health
 
@@ -79,6 +80,14 @@ def etcd_state(view: ClusterView) -> EtcdState:
     members = max(lists, key=lambda etcd: (etcd.healthy, len(etcd.members))).members
     healthy = frozenset(name for name, etcd in answers.items() if etcd.healthy)
     return EtcdState(tuple(m for m in members if not m.learner), tuple(m for m in members if m.learner), healthy)
+
+
+def etcd_works(view: ClusterView) -> Answer:
+    """Tell whether etcd has its quorum. An API server that answers proves it, and a member that is out of sight may have it."""
+    if view.cluster.reachable or etcd_state(view).healthy:
+        return Answer.YES
+    is_out_of_sight = any(host.facts is None and host.was_control_plane for host in view.hosts.values() if host.entry)
+    return UNKNOWN if is_out_of_sight else Answer.NO
 
 
 def reason_not_to_add(state: EtcdState) -> Wait | None:

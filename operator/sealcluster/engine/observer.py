@@ -343,6 +343,8 @@ class Observer(Knowledge):
         if number <= self._finished:
             return  # an observation that began later was faster
         self._finished = number
+        if self.desired.deleting and self.retried_at is None:  # a volume that is in the way stays so while the API cannot be asked
+            facts = replace(facts, local_volumes={**self.cluster.local_volumes, **facts.local_volumes})
         self.cluster = facts
         self.api_observed = True
         for name, observation in self.observations.items():

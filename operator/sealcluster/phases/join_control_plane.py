@@ -13,6 +13,7 @@ from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB, RESET_JOB
 from sealcluster.core.permits import HOST_WORK, Input
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state, reason_not_to_add, reason_not_to_remove
+from sealcluster.core.unknown import UNKNOWN
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
@@ -115,7 +116,7 @@ class JoinControlPlane(Phase):
                 continue
             member = member_of(view, other)
             no_other_learner = etcd.learners in ((), (member,))
-            if member is not None and no_other_learner:
+            if member not in (None, UNKNOWN) and no_other_learner:
                 text = f"{host.name} cannot join the control plane while {other.name} is down: waiting for {refusal}"
                 return Problem(Reason.QUORUM_AT_RISK, text, host.name, self.name, down_host_remedy(view, other))
         return None
@@ -158,7 +159,7 @@ class JoinControlPlane(Phase):
         if dead := hosts_with_dead_members(view):
             name = dead[0].name
             return JOIN, waits.for_step(f"the removal of the etcd member of {name}", "remove-hosts", name)
-        if member_of(view, host) is not None:
+        if member_of(view, host) not in (None, UNKNOWN):
             return DROP, _api_server_wait(view)
         if any(action.type is REMOVE_MEMBER for action in view.running.values()):
             return JOIN, waits.for_time("another etcd change")
@@ -189,13 +190,12 @@ class JoinControlPlane(Phase):
 
         An interrupted join may have made the host a voter. Its etcd member is then removed before its data are wiped.
         """
-        etcd = etcd_state(view)
-        if not etcd.voters:
-            return RESET, waits.ETCD
         member = member_of(view, host)
+        if member is UNKNOWN:
+            return RESET, waits.ETCD
         if member is None or member.learner:
             return RESET, None
-        if refusal := reason_not_to_remove(etcd, member.name):
+        if refusal := reason_not_to_remove(etcd_state(view), member.name):
             return DROP, waits.for_health(f"more healthy etcd members: {refusal}")
         return DROP, _api_server_wait(view)
 
@@ -232,4 +232,4 @@ def _is_removing_member(view: ClusterView, host: HostView) -> bool:
     if not host.leaving or not host.was_control_plane or host.facts is None:
         return False
     removal_began = host.entry is not None and host.entry.leaving
-    return removal_began and host.name in view.drained and member_of(view, host) is not None
+    return removal_began and host.name in view.drained and member_of(view, host) not in (None, UNKNOWN)

@@ -24,6 +24,7 @@ from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.state import StateRecord
+from sealcluster.core.unknown import UNKNOWN
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
@@ -292,7 +293,7 @@ def _needs_member_update(view: ClusterView, host: HostView) -> bool:
     if not host.is_control_plane:
         return False
     member = member_of(view, host)
-    has_temporary_url = member is not None and _peer_url(host.node_ip, WAITING_PORT) in member.peer_urls
+    has_temporary_url = member is not None and member is not UNKNOWN and _peer_url(host.node_ip, WAITING_PORT) in member.peer_urls
     return has_temporary_url or moved_from(host) != host.node_ip
 
 
@@ -358,7 +359,7 @@ async def _update_member(context: Context, view: ClusterView, host: HostView, *,
     """
     member = member_of(view, host)
     former_urls = {_peer_url(moved_from(host)), _peer_url(moved_from(host), WAITING_PORT)}
-    if member is not None and former_urls.intersection(member.peer_urls):
+    if member is not None and member is not UNKNOWN and former_urls.intersection(member.peer_urls):
         port = WAITING_PORT if _new_address_is_taken(view, host) else PEER_PORT
         op = EtcdMember("update", member.id, _peer_url(host.node_ip, port))
         job = Job(ETCD_JOB, digest(op.action, member.id, op.url), op, timeout=120)

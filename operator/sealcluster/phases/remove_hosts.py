@@ -22,9 +22,10 @@ from sealcluster.core.journal_steps import INIT_JOB
 from sealcluster.core.ops import Job, LeaveControlPlane
 from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
-from sealcluster.core.ports.workload import OUT_OF_SERVICE
+from sealcluster.core.ports.workload import OFF_FOR_GOOD, OUT_OF_SERVICE
 from sealcluster.core.quorum import etcd_state, reason_not_to_remove
 from sealcluster.core.state import StateRecord
+from sealcluster.core.unknown import UNKNOWN, Answer
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
@@ -46,11 +47,12 @@ from sealcluster.rules.host_removal import (
     member_of,
     ours,
     out_of_reach,
+    ownership,
     with_host_removed,
 )
 from sealcluster.rules.init_control_plane import init_digest
 from sealcluster.rules.kept_images import has_only_copy
-from sealcluster.rules.local_volumes import data_in_the_way, missing_acknowledgement, with_acknowledgement_served
+from sealcluster.rules.local_volumes import data_in_the_way, missing_acknowledgement, volumes_of, with_acknowledgement_served
 from sealcluster.rules.lost_claims import with_lost_claims, without_settled_claims
 from sealcluster.rules.names import JOIN_CONTROL_PLANE, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.removal_guards import clients_guard, reason_to_stay, replacement_guard
@@ -241,15 +243,15 @@ class RemoveHosts(Phase):
             message = f"{host.name} is not reset: {refusal}"
             return Problem(Reason.ADOPTION_REFUSED, message, host.name, self.name, remedy)
         wait = self._wait_until_observable(view, host)
-        if wait is not None:
-            return _waiting_step(host, wait)
         member = member_of(view, host) if view.initialized else None
+        if wait is not None or member is UNKNOWN:
+            return _waiting_step(host, wait or waits.ETCD)
         has_member = member is not None
         if member is not None:
             refusal = reason_not_to_remove(etcd_state(view), member.name)
             if refusal:
                 return self._quorum_at_risk(view, host, refusal)
-        if not is_lost and ours(view, host):
+        if not is_lost and ownership(view, host) is not Answer.NO:
             held = self._held_by_data(view, host)
             if held is not None:
                 return held
@@ -284,16 +286,16 @@ class RemoveHosts(Phase):
         if has_member:
             return self._remove_member(view)
         kind = UNCLAIM if node is None else DELETE_NODE
-        if _volumes_are_unknown(view, host):
+        if volumes_of(view, host) is UNKNOWN:
             return Step(kind, waits.for_time("a check of its volumes"))
         return Step(kind)
 
     def _held_by_data(self, view: ClusterView, host: HostView) -> Step | Problem | None:
         """Return the waiting step or the problem of a host whose volumes hold its removal up. None if they do not."""
         assert host.entry is not None
-        if _volumes_are_unknown(view, host):
-            return _waiting_step(host, waits.for_time("a check of its PersistentVolumes"))
         problem = data_in_the_way(view, host, self.name)
+        if problem is UNKNOWN:
+            return _waiting_step(host, waits.for_time("a check of its PersistentVolumes"))
         if problem is None and not host.entry.leaving:
             return missing_acknowledgement(view, host, self.name)
         return problem
@@ -361,9 +363,7 @@ class RemoveHosts(Phase):
             return None
         if view.leader is None or not view.cluster.reachable:
             return REACHABLE_API_SERVER
-        if host.was_control_plane and not etcd_state(view).voters:
-            return waits.ETCD
-        return None
+        return waits.ETCD if member_of(view, host) is UNKNOWN else None
 
     def _quorum_at_risk(self, view: ClusterView, host: HostView, refusal: str) -> Problem:
         """Return the problem of a host whose removal would cost etcd its quorum.
@@ -409,7 +409,7 @@ class RemoveHosts(Phase):
         elif action.type is DELETE_NODE:
             assert node is not None
             if is_lost:
-                await await_freed(context, node)
+                await await_freed(context, node, OFF_FOR_GOOD)
             await executor.workload.delete_node(node.name, node.uid)
         else:
             await executor.update_state(lambda state: with_host_removed(view, state, host.name))
@@ -426,11 +426,6 @@ def _waiting_step(host: HostView, wait: Wait, *, waiting_on: str = "") -> Step:
     """Return the step that the plan shows while a removal is held up: its begin or, after that, the cleaning."""
     assert host.entry is not None
     return Step(CLEAN if host.entry.leaving else BEGIN, wait, waiting_on)
-
-
-def _volumes_are_unknown(view: ClusterView, host: HostView) -> bool:
-    """Return True if the cluster exists, and the host's PersistentVolumes were not observed yet."""
-    return view.initialized and host.name not in view.cluster.local_volumes
 
 
 async def _prepare_member_removal(context: Context, view: ClusterView, host: HostView) -> None:

@@ -9,12 +9,13 @@ from sealcluster.core.activities import Activity
 from sealcluster.core.host_view import HostView
 from sealcluster.core.permits import CLUSTER_WORK, OUT_OF_SERVICE
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
+from sealcluster.core.unknown import UNKNOWN, Answer
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.clean import clean
 from sealcluster.rules import waits
 from sealcluster.rules.adoption.conversion import reset_refused_problem, undo_refused_problem
-from sealcluster.rules.host_removal import CLEAN_JOB, acknowledged, leftovers_problem, lost_host_problem, ours, out_of_reach
+from sealcluster.rules.host_removal import CLEAN_JOB, acknowledged_lost, leftovers_problem, lost_host_problem, ours, out_of_reach, ownership
 from sealcluster.rules.local_volumes import data_in_the_way
 from sealcluster.rules.names import running_job
 from sealcluster.rules.power.outages import is_coming_on
@@ -57,23 +58,24 @@ class Teardown(Phase):
         if view.adopted:
             return (undo_refused_problem(self.name),) if view.restoring else ()
         # Volumes that cleaning would delete hold up all hosts, because people need the cluster to get at them.
-        problems = (data_in_the_way(view, host, self.name) for host in view.hosts.values() if ours(view, host))
-        return tuple(problem for problem in problems if problem is not None)
+        # A host that is out of sight is cleaned when it returns. A cluster that never lists its volumes can still be deleted.
+        to_clean = (host for host in view.hosts.values() if ownership(view, host) is not Answer.NO and not acknowledged_lost(view, host))
+        problems = (data_in_the_way(view, host, self.name) for host in to_clean)
+        return tuple(problem for problem in problems if problem is not None and problem is not UNKNOWN)
 
     def _next_step(self, view: ClusterView, host: HostView, workers_left: list[str]) -> Action | Problem | None:
         """Return the host's next action, or the problem that prevents it. Return None until the host is observed."""
+        if acknowledged_lost(view, host):
+            return Action(self.name, GIVE_UP, host.name, why="it is acknowledged as lost")
         if out_of_reach(host):
-            if acknowledged(view, host):
-                return Action(self.name, GIVE_UP, host.name, why="it is acknowledged as lost")
             return None if is_coming_on(view, host) else lost_host_problem(view, host, self.name)
-        if host.facts is None:
-            return None
-        if ours(view, host):
-            return self._plan_cleaning(host, workers_left)
-        problem = leftovers_problem(view, host, self.name)
-        if problem is not None:
-            return problem
-        return self._plan_unclaiming(host)
+        match ownership(view, host):
+            case Answer.UNKNOWN:
+                return None
+            case Answer.YES:
+                return self._plan_cleaning(host, workers_left)
+            case Answer.NO:
+                return leftovers_problem(view, host, self.name) or self._plan_unclaiming(host)
 
     def _plan_cleaning(self, host: HostView, workers_left: list[str]) -> Action:
         """Plan the cleaning of a host. A control-plane host waits until all workers are clean."""

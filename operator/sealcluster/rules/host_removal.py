@@ -15,6 +15,7 @@ from sealcluster.core.plan import ActionType, Problem, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.requests import is_served, unused_value, with_served
 from sealcluster.core.state import InventoryEntry, StateRecord
+from sealcluster.core.unknown import UNKNOWN, Answer, Unknown
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.commands import loss_command, removal_commands
 
@@ -119,31 +120,30 @@ def acknowledged_lost(view: ClusterView, host: HostView) -> bool:
     return out_of_reach(host) and acknowledged(view, host)
 
 
+def ownership(view: ClusterView, host: HostView) -> Answer:
+    """Tell whether the machine that was installed is at the host's address, and its owner file names this cluster."""
+    if host.facts is None:
+        return UNKNOWN
+    return Answer.of(host.facts.owner is not None and host.facts.owner.cluster_id == view.state.cluster_id and not replaced(host))
+
+
 def ours(view: ClusterView, host: HostView) -> bool:
-    """Return True if the machine that was installed answers, and its owner file names this cluster."""
-    if host.facts is None or host.facts.owner is None or replaced(host):
-        return False
-    return host.facts.owner.cluster_id == view.state.cluster_id
+    """Return True if the host is seen to be ours. Whatever destroys something because a host is not ours must ask `ownership`."""
+    return ownership(view, host) is Answer.YES
 
 
-def member_of(view: ClusterView, host: HostView) -> ObservedMember | None:
-    """Return the etcd member of this host, or None if it has none."""
-    return etcd_state(view).member(host.name, host.node_ip) if host.was_control_plane else None
+def member_of(view: ClusterView, host: HostView) -> ObservedMember | Unknown | None:
+    """Return the etcd member of this host, or None if it is seen to have none."""
+    if not host.was_control_plane:
+        return None
+    etcd = etcd_state(view)
+    return etcd.member(host.name, host.node_ip) if etcd.voters else UNKNOWN
 
 
 def hosts_with_dead_members(view: ClusterView) -> tuple[HostView, ...]:
-    """Return the leaving control-plane hosts that are lost or cleaned, and still have an etcd member.
-
-    Such a member is removed before any host joins.
-    """
-    return tuple(host for host in view.leaving if _is_lost_or_cleaned(view, host) and member_of(view, host) is not None)
-
-
-def _is_lost_or_cleaned(view: ClusterView, host: HostView) -> bool:
-    """Return True if the host is acknowledged as lost, or answers and no longer belongs to this cluster."""
-    if out_of_reach(host):
-        return acknowledged(view, host)
-    return host.facts is not None and not ours(view, host)
+    """Return the leaving control-plane hosts that are lost or cleaned, and are seen to have an etcd member. It goes before any host joins."""
+    gone = (host for host in view.leaving if (acknowledged(view, host) if out_of_reach(host) else ownership(view, host) is Answer.NO))
+    return tuple(host for host in gone if member_of(view, host) not in (None, UNKNOWN))
 
 
 def differences(view: ClusterView) -> dict[str, str]:

@@ -15,6 +15,7 @@ from sealcluster.core.objects import short_list
 from sealcluster.core.plan import Problem
 from sealcluster.core.requests import is_served, unused_value, with_served
 from sealcluster.core.state import StateRecord
+from sealcluster.core.unknown import UNKNOWN, Unknown
 from sealcluster.core.view import ClusterView
 from sealcluster.core.volumes import LocalVolume
 from sealcluster.rules.commands import request_command
@@ -99,10 +100,18 @@ def with_acknowledgement_served(view: ClusterView, state: StateRecord, name: str
     return state
 
 
-def data_in_the_way(view: ClusterView, host: HostView, phase: str) -> Problem | None:
+def volumes_of(view: ClusterView, host: HostView) -> tuple[LocalVolume, ...] | Unknown:
+    """Return the local volumes that the host can use. A cluster that does not exist yet has none."""
+    return view.cluster.local_volumes.get(host.name, UNKNOWN if view.initialized else ())
+
+
+def data_in_the_way(view: ClusterView, host: HostView, phase: str) -> Problem | Unknown | None:
     """Return the problem of a host whose cleaning would delete the data of a volume; None if it would not."""
+    volumes = volumes_of(view, host)
+    if volumes is UNKNOWN:
+        return UNKNOWN
     directories = _cleaned_directories(view, host)
-    for volume in view.cluster.local_volumes.get(host.name, ()):
+    for volume in volumes:
         directory = next((each for each in directories if _lies_in(volume, each)), None)
         if directory is None:
             continue

@@ -18,11 +18,12 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import MAX_SKEW, is_add_on
 from sealcluster.core.permits import HOST_WORK
+from sealcluster.core.unknown import Answer
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.add_ons.commands import digests_of_all_architectures
 from sealcluster.rules.add_ons.state import Need, current_facts, is_left_alone, judge_add_on
 from sealcluster.rules.distribute_registry import tree_ready
-from sealcluster.rules.etcd.snapshots import was_upgraded_recently
+from sealcluster.rules.etcd.snapshots import may_roll_back
 from sealcluster.rules.names import BACKUPS
 
 PRUNING = HOST_WORK.not_during(Activity.AFTER_RESTORE, Activity.REBUILD)
@@ -147,7 +148,7 @@ def _precedes(moment: Moment, now: Moment) -> bool:
 
 def _may_return(view: ClusterView, delivery: Delivery, since: Moment) -> bool:
     """Return True if a rollback or a restore may bring back a time at which the delivery was needed."""
-    if delivery.is_of_rootfs and was_upgraded_recently(view):
+    if delivery.is_of_rootfs and may_roll_back(view) is not Answer.NO:
         return True
     kept = _kept_snapshots(view)
     if kept is None:

@@ -150,6 +150,23 @@ def test_a_host_is_not_cleaned_while_that_would_delete_a_volume(deleting):
 
 
 @pytest.mark.thorough
+def test_a_volume_holds_a_deletion_while_the_api_or_its_host_is_out_of_sight():
+    async def scenario(sim):
+        await with_volume(sim, path="/var/lib/kubelet/volumes/data")
+        sim.work()
+        sim.submit(cluster(*HOSTS), deleting=True)
+        await stalled(sim, Reason.DATA_IN_THE_WAY)
+        sim.workloads.failing = True
+        await asyncio.sleep(3 * MINUTE)
+        sim.workloads.failing = False
+        sim.model.network.cut.add("w1")
+        await asyncio.sleep(3 * MINUTE)
+        assert not any("clean" in steps for steps in sim.work().values())
+
+    simulate(cluster(*HOSTS), scenario)
+
+
+@pytest.mark.thorough
 def test_pods_that_cannot_move_are_named_and_the_only_worker_is_not_said_to_be_drained():
     away = "these pods are away while w1 is drained, because their volumes are only there: default/db"
 

@@ -15,6 +15,7 @@ from sealcluster.core.errors import JobFailed, TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import EtcdMember, Job
 from sealcluster.core.state import StateRecord
+from sealcluster.core.unknown import UNKNOWN
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, member_of
@@ -44,7 +45,7 @@ async def _unlock(context: Context, host: str) -> None:
 async def remove_member(context: Context, view: ClusterView, host: HostView, *, on: str) -> None:
     """Remove the etcd member of `host`, by a job on another control-plane host."""
     member = member_of(view, host)
-    if member is None:
+    if member is None or member is UNKNOWN:  # the next plan waits for etcd
         return
     job = Job(ETCD_JOB, digest("remove", member.id), EtcdMember("remove", member.id), timeout=120)
     async with etcd_lock(context, on):

@@ -1,8 +1,9 @@
-"""Free the pods and volumes of a host whose loss is acknowledged."""
+"""Free the pods and volumes of a host that is off, or whose loss is acknowledged."""
 
 from __future__ import annotations
 
 import logging
+from collections.abc import Awaitable, Callable
 
 from sealcluster.core.facts import NodeFacts
 from sealcluster.phases.base import Context
@@ -17,21 +18,22 @@ A Node turns NotReady 50 s after its host's end. A storage driver that takes lon
 """
 
 
-async def await_freed(context: Context, node: NodeFacts) -> None:
-    """Free the Node of its pods and volume attachments until none is left, or `LONGEST_WAIT` has passed.
+async def await_freed(context: Context, node: NodeFacts, taint: str, is_off: Callable[[], Awaitable[bool]] | None = None) -> bool:
+    """Free the Node of its pods and volume attachments while its host is off, for at most `LONGEST_WAIT`. Return True if none is left.
 
     This must happen before the Node is deleted. Afterwards, Kubernetes misses its out-of-service taint and waits six
     minutes to detach a volume.
     """
     waited = 0.0  # counted, not compared with a clock: that may jump
-    while True:
-        left = await context.executor.workload.free_node(node.name, node.uid)
+    while is_off is None or await is_off():
+        left = await context.executor.workload.free_node(node.name, node.uid, taint)
         if left.is_empty:
-            return
+            return True
         text = f"{left.pods} pods and {left.attachments} volume attachments are left"
         if waited >= LONGEST_WAIT:
             log.warning("%s; Kubernetes frees them later", text, extra={"host": node.name})
-            return
+            break
         context.progress(text)
         await context.clock.sleep(POLL_SECONDS)
         waited += POLL_SECONDS
+    return False

@@ -12,6 +12,7 @@ from sealcluster.core.observed_cluster import MAX_SKEW
 from sealcluster.core.permits import RECORDS, UPKEEP
 from sealcluster.core.plan import ActionType, Stops, action_key
 from sealcluster.core.requests import is_served
+from sealcluster.core.unknown import UNKNOWN, Answer
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.generations import keys_digest
 from sealcluster.rules.names import ETCD_SNAPSHOTS
@@ -137,8 +138,7 @@ def newest_version(view: ClusterView) -> str:
 
     Only a control plane of this version or a newer one can read everything.
     """
-    reachable = (host for host in view.joined_control_plane if host.facts is not None)
-    return max([view.running_version, *map(view.version_of, reachable)], key=version_numbers)
+    return max([view.running_version, *map(view.version_of, view.joined_control_plane)], key=version_numbers)
 
 
 def spared_snapshots(view: ClusterView, host: HostView) -> tuple[int, ...]:
@@ -147,8 +147,7 @@ def spared_snapshots(view: ClusterView, host: HostView) -> tuple[int, ...]:
     During an update, and for ROLLBACK_PERIOD after an upgrade, these are the newest one of each other version.
     """
     assert host.facts is not None
-    is_updating = view.updates.outdated or view.updates.ahead
-    if not is_updating and not was_upgraded_recently(view):
+    if may_roll_back(view) is Answer.NO:
         return ()
     newest_by_version: dict[str, int] = {}
     for snapshot in host.facts.snapshots:  # the newest comes first
@@ -157,15 +156,14 @@ def spared_snapshots(view: ClusterView, host: HostView) -> tuple[int, ...]:
     return tuple(sorted(newest_by_version.values()))
 
 
-def was_upgraded_recently(view: ClusterView) -> bool:
-    """Return whether a control-plane host was upgraded within ROLLBACK_PERIOD."""
-    for host in view.joined_control_plane:
-        if host.facts is None:
-            continue
-        upgrade = host.facts.journal.get(UPGRADE_JOB)
-        if upgrade is not None and view.clock_of(host) - upgrade.time < ROLLBACK_PERIOD:
-            return True
-    return False
+def may_roll_back(view: ClusterView) -> Answer:
+    """Tell whether an update is unfinished, or a control-plane host was upgraded within ROLLBACK_PERIOD."""
+    upgrades = ((host, host.facts.journal.get(UPGRADE_JOB)) for host in view.joined_control_plane if host.facts is not None)
+    is_recent = any(upgrade is not None and view.clock_of(host) - upgrade.time < ROLLBACK_PERIOD for host, upgrade in upgrades)
+    if is_recent or view.updates.outdated or view.updates.ahead:
+        return Answer.YES
+    lacks_images = bool(view.spec.images) and not view.images
+    return UNKNOWN if lacks_images or any(host.facts is None for host in view.hosts.values() if host.entry) else Answer.NO
 
 
 def spared_until(view: ClusterView, host: HostView) -> int:
