@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 from collections.abc import Awaitable, Callable
 from contextlib import nullcontext
 from typing import TypeVar
@@ -18,8 +19,11 @@ from sealcluster.engine.ports import Desired
 from sealcluster.readers.user_text import plain
 
 T = TypeVar("T")
+Login = tuple[str, int, str, str]
 LOGIN_PAUSE = 30.0
 """Seconds between a refused login and its second attempt."""
+INSIST_FOR, INSIST_PAUSE = 900.0, 240.0
+"""Seconds after a cut in which even two refusals stand only for the pause: the login was right a moment ago, and a host is off."""
 
 
 async def bmc_target(desired: Desired, secrets: SecretReader, host: Host | None, seen: FirstHostKeys) -> BmcTarget:
@@ -47,34 +51,39 @@ class RefusedLogins:
     """Remembers the logins that BMCs have refused. Some refuse a right one now and then, and some lock an account at the third attempt."""
 
     def __init__(self) -> None:
-        self._refused: dict[tuple[str, int, str, str], LoginRefused] = {}
-        self._second_attempts: dict[tuple[str, int, str, str], float] = {}
-        self._accepted: set[tuple[str, int, str, str]] = set()
-        self._turns: dict[tuple[str, int, str, str], asyncio.Lock] = {}
+        self._refused: dict[Login, tuple[LoginRefused, float]] = {}
+        self._cut_at: dict[Login, float] = {}
+        self._second_attempts: dict[Login, float] = {}
+        self._accepted: set[Login] = set()
+        self._turns: dict[Login, asyncio.Lock] = {}
 
     def forget(self) -> None:
         """Allow one more attempt of each, at a person's request."""
         self._refused.clear()
 
-    async def unless_refused(self, bmc: BmcTarget, call: Callable[[BmcTarget], Awaitable[T]]) -> T:
+    async def unless_refused(self, bmc: BmcTarget, call: Callable[[BmcTarget], Awaitable[T]], *, cuts: bool = False) -> T:
         """Make a call to the BMC, or raise the error with which it has refused the same login twice in a row."""
         login = (bmc.address, bmc.port, bmc.username, bmc.password)
+        if cuts:
+            self._cut_at[login] = monotonic()
         # Several hosts may share a BMC. Until it has accepted their login, they must not spend the account's attempts all at once.
         async with nullcontext() if login in self._accepted else self._turns.setdefault(login, asyncio.Lock()):
             return await self._attempt(login, bmc, call)
 
-    async def _attempt(self, login: tuple[str, int, str, str], bmc: BmcTarget, call: Callable[[BmcTarget], Awaitable[T]]) -> T:
+    async def _attempt(self, login: Login, bmc: BmcTarget, call: Callable[[BmcTarget], Awaitable[T]]) -> T:
         is_second = login in self._second_attempts  # a call that was under way at the first refusal is none
         if is_second:
             await asyncio.sleep(max(0.0, self._second_attempts[login] - monotonic()))
-        if (before := self._refused.get(login)) is not None:
+        before, until = self._refused.get(login, (None, 0.0))
+        if before is not None and monotonic() < until:
             raise LoginRefused(before.message, reason=before.reason, host=bmc.host, remedy=before.remedy)
         try:
             result = await call(bmc)
         except LoginRefused as error:
             self._accepted.discard(login)
             if is_second:
-                self._refused[login] = error
+                has_just_cut = monotonic() - self._cut_at.get(login, -math.inf) < INSIST_FOR
+                self._refused[login] = (error, monotonic() + INSIST_PAUSE if has_just_cut else math.inf)
                 raise
             # The action fails and starts again, so that no order is sent on a decision from before the pause.
             self._second_attempts[login] = monotonic() + LOGIN_PAUSE

@@ -271,12 +271,12 @@ class Executor:
 
     async def switch(self, host: str, system: System, power: Power) -> None:
         """Give that BMC an order."""
-        await self._with_bmc(host, lambda bmc: self._observer.ports.bmcs.switch(bmc, system, power))
+        await self._with_bmc(host, lambda bmc: self._observer.ports.bmcs.switch(bmc, system, power), cuts=power is Power.OFF)
 
-    async def _with_bmc(self, host: str, call: Callable[[BmcTarget], Awaitable[T]]) -> T:
+    async def _with_bmc(self, host: str, call: Callable[[BmcTarget], Awaitable[T]], *, cuts: bool = False) -> T:
         observer = self._observer
         bmc = await bmc_target(observer.desired, observer.secrets, observer.host_spec(host), observer.first_keys)
-        return await observer.refused_logins.unless_refused(bmc, call)
+        return await observer.refused_logins.unless_refused(bmc, call, cuts=cuts)
 
     # --- the management plane and the new cluster ----------------------------------------------------------------
     async def create_pki(self, pki: PKI) -> None:

@@ -79,6 +79,7 @@ from sealcluster.rules.rollout.progress import (
     narrowing_settings,
     needs_drain,
     needs_settings,
+    only_returns,
     settings_stored,
     spec_changed,
     update_begun,
@@ -346,6 +347,8 @@ class Rollout(Phase):
 
     def _next_action(self, view: ClusterView, host: HostView) -> Action | None:
         """Return the next action of a host whose update has begun, or None while other phases bring its new files."""
+        if only_returns(view, host):
+            return self._uncordon_action(view, host)
         gets_new_files = host.name in view.updates.updating
         if gets_new_files and not rootfs_ready(view, host):
             return None
@@ -588,6 +591,8 @@ def _reason_not_to_uncordon(view: ClusterView, host: HostView) -> Wait | None:
         return waits.ITS_API_SERVER_TO_ANSWER
     if node is None or not node.ready:
         return waits.for_health("its Node to be Ready", waits.OWN_HOST)
+    if only_returns(view, host):
+        return None
     if version_numbers(node.version)[:2] != version_numbers(view.version)[:2]:
         return waits.for_health(f"its kubelet to report {view.version} instead of {node.version}", waits.OWN_HOST)
     return reason_to_await_reboot(view, host)

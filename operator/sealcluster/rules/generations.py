@@ -26,6 +26,7 @@ from sealcluster.core.state import Refusal, StateRecord, Step
 from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
 from sealcluster.rules.commands import request_command
+from sealcluster.rules.power.requests import with_cut_called_off
 
 AUTHORITIES = "authorities"
 ENCRYPTION = "encryption"
@@ -223,10 +224,7 @@ def without_served_power_request(state: StateRecord, view: ClusterView, newer: S
         return state
     for name, outage in state.outages.items():
         if outage.step == Step.SWITCH_OFF and outage.request:
-            note = f"{name} was not powered off: newer records than these may have withdrawn that"
-            state = state.with_outage(name, replace(outage, note=note).at(Step.ENDED, view.now))
-            if state.power_request == outage.request:  # it must not read as done
-                state = replace(with_refusal(state, POWER_ANNOTATION, Refusal(outage.request, note)), power_request="")
+            state = with_cut_called_off(state, name, "newer records than these may have withdrawn that", view.now)
     if value := open_request(state, view.annotations, POWER_ANNOTATION, view.now):
         why = "newer records than these may have carried it out already; if it is still wanted, ask again"
         state = with_refusal(state, POWER_ANNOTATION, Refusal(value, why))

@@ -163,7 +163,7 @@ def test_a_frozen_host_is_repaired_without_a_person(proven, victim, limit):
     assert rack.orders() == {**before, host: ["ForceOff", "On"]}
     events = rack.cluster.get("events.events.k8s.io", "-n", OWN[1])["items"]
     steps = [event["note"] for event in events if event["reason"] == "HostPower" and event["note"].startswith(host)]
-    assert f"{host} is off, and its pods and volumes were freed; it is being switched on" in steps
+    assert f"{host} is off, and its pods and volumes were freed; it is being powered on" in steps
 
 
 def test_a_working_host_is_drained_and_cycled_on_request(proven):

@@ -1,4 +1,4 @@
-"""A dead host is named with what it holds up, freed at a person's word, switched on request, and repaired where the spec asks."""
+"""A dead host is named with what it holds up, freed at a person's word, powered on request, and repaired where the spec asks."""
 
 import asyncio
 from dataclasses import replace
@@ -162,7 +162,7 @@ def test_a_working_host_is_drained_before_its_power_is_cut_and_stays_off_with_a_
         await asyncio.sleep(900)
         assert (orders(sim), sim.kube.nodes["w1"].unschedulable) == ({"w1": [Power.OFF]}, True)
         (warning,) = power_warnings(sim.last.view)
-        assert warning.startswith("w1 is off, and its pods and volumes were freed; to switch it on: kubectl annotate") and warning.endswith(
+        assert warning.startswith("w1 is off, and its pods and volumes were freed; to power it on: kubectl annotate") and warning.endswith(
             "=on:w1"
         )
         assert (await ask(sim, "on:w1")).state is RequestState.DONE
@@ -269,7 +269,7 @@ def test_a_host_that_leaves_the_spec_while_it_is_off_is_named_and_cleaned_when_i
     async def scenario(sim):
         await ask(sim, "off:w1")
         sim.submit(with_bmcs(cluster("m1", "w2")))
-        await sim.until(lambda r: any("switch it on by hand" in text for text in power_warnings(r.view)), 300)
+        await sim.until(lambda r: any("power it on by hand" in text for text in power_warnings(r.view)), 300)
         sim.model.power_on(sim.machine("w1"))
         assert ((await sim.settled()).view.state.outages, sim.clean("w1")) == ({}, [])
 
@@ -376,9 +376,10 @@ def test_a_refused_login_is_repeated_only_once_and_costs_no_readiness():
     ("quirks", "entry"),
     [
         ({"tells_uuid": False, "has_board": True}, {}),
+        ({"tells_uuid": False, "has_board": True, "forgets_serial": True}, {}),
         ({"tells_uuid": False, "serial": "Default string", "has_old_ciphers": True}, {"system": bmcs.HOST, "legacyCiphers": True}),
     ],
-    ids=["serial number and a second system", "stated system and old ciphers"],
+    ids=["serial number and a second system", "no serial number while off", "stated system and old ciphers"],
 )
 def test_a_host_whose_bmc_has_no_uuid_is_repaired(quirks, entry):
     async def scenario(sim):
@@ -407,6 +408,19 @@ def test_stray_refusals_of_the_login_leave_no_host_off():
     with_proofs(with_bmcs(cluster("m1", "w1")), scenario)
 
 
+def test_nor_do_two_refusals_in_a_row_just_after_the_cut():
+    async def scenario(sim):
+        bmc = sim.bmcs.of("w1")
+        sim.bmcs.freeze("w1")
+        await sim.until(lambda _: bmc.orders, 300)
+        bmc.password = "another"
+        await sim.until(lambda _: bmc.refused_logins == 2, 300)
+        bmc.password = bmcs.PASSWORD
+        await sim.until(lambda _: bmc.orders == CYCLE, 600)
+
+    with_proofs(with_bmcs(cluster("m1", "w1")), scenario)
+
+
 # --- repairs -------------------------------------------------------------------------------------------------------------
 @pytest.mark.parametrize(("spec", "host"), [(SMALL, "w1"), (HIGHLY_AVAILABLE, "m1")], ids=["worker", "control plane"])
 def test_a_frozen_host_is_repaired_once_and_each_step_is_an_event(spec, host):
@@ -420,10 +434,10 @@ def test_a_frozen_host_is_repaired_once_and_each_step_is_an_event(spec, host):
         assert sim.model.now() - began > 60
         await without_a_trace(sim)
         assert events == [
-            f"{host} is being switched off, because its kubelet and its SSH server are silent",
+            f"{host} is being powered off, because its kubelet and its SSH server are silent",
             f"{host} is off; its pods and volumes are being freed",
-            f"{host} is off, and its pods and volumes were freed; it is being switched on",
-            f"{host} was switched on, and has not answered yet",
+            f"{host} is off, and its pods and volumes were freed; it is being powered on",
+            f"{host} was powered on, and has not answered yet",
             f"{host} is back",
         ]
         sim.bmcs.freeze(host)
@@ -438,7 +452,7 @@ def test_a_frozen_host_is_repaired_once_and_each_step_is_an_event(spec, host):
     [
         ({"answers": False}, Reason.BMC_UNAVAILABLE, "timed out", False),
         ({"obeys": False}, Reason.HOST_NOT_REPAIRED, "tried already", False),
-        ({"boots": False}, Reason.HOST_NOT_REPAIRED, "was switched on more than 10 minutes ago", True),
+        ({"boots": False}, Reason.HOST_NOT_REPAIRED, "was powered on more than 10 minutes ago", True),
     ],
     ids=["silent BMC", "deaf BMC", "no boot"],
 )

@@ -12,6 +12,7 @@ from simulator import specs
 from simulator.dead_hosts import with_bmcs
 
 PAIR = with_bmcs(cluster("m1", "w1"), after=None)
+TRIO = with_bmcs(cluster("m1", "m2", "m3"), after=None)
 
 
 def test_a_cycle_that_a_pdb_holds_back_waits_while_etcd_is_out_of_sight():
@@ -44,7 +45,7 @@ def test_a_host_whose_power_does_not_come_on_is_named_and_holds_up_no_repair():
         send(sim, "cycle:w1")
         await sim.until(lambda _: not sim.bmcs.has_power("w1"), 900)
         sim.bmcs.of("w1").obeys = False
-        assert (await problem_of(sim, "w1", Reason.HOST_NOT_REPAIRED)).message == "w1 could not be switched on for more than 10 minutes"
+        assert (await problem_of(sim, "w1", Reason.HOST_NOT_REPAIRED)).message == "w1 could not be powered on for more than 10 minutes"
         sim.bmcs.freeze("w2")
         await sim.until(lambda _: sim.bmcs.of("w2").orders == CYCLE, 300)
 
@@ -109,7 +110,7 @@ def test_a_deletion_switches_no_host_off_and_cleans_one_that_is_switched_on():
         await asyncio.sleep(60)
         sim.submit(spec, annotations={POWER_ANNOTATION: "cycle:m1"}, deleting=True)
         report = await sim.until(lambda r: r.blocked, 900)
-        assert requests(report.view)[-1].message == "the cluster is being deleted, so hosts are only switched on"
+        assert requests(report.view)[-1].message == "the cluster is being deleted, so hosts are only powered on"
         sim.submit(spec, annotations={POWER_ANNOTATION: "on:w1"}, deleting=True)
         await sim.until(lambda r: r.released, 900)
         assert orders(sim) == {"w1": CYCLE}
@@ -135,3 +136,34 @@ def test_outdated_records_switch_a_host_on_but_none_off():
         assert orders(sim) == {"w1": CYCLE}
 
     with_proofs(with_bmcs(cluster("m1", "w1", "w2"), after=None), scenario)
+
+
+@pytest.mark.parametrize(
+    ("change", "last_request"),
+    [
+        pytest.param(specs.upgraded, "cycle:m1", id="upgrade"),
+        pytest.param(specs.upgraded, "on:m1", id="withdrawn cycle", marks=pytest.mark.thorough),
+        pytest.param(lambda spec: _with(spec, network={"proxyMode": "nftables"}), "cycle:m1", id="settings", marks=pytest.mark.thorough),
+    ],
+)
+def test_a_cycle_starts_no_update_outside_its_window(change, last_request):
+    async def scenario(sim):
+        sim.submit(change(_with(TRIO, rollout={"windows": [{"schedule": "0 0 29 2 *", "duration": "1m"}]})))
+        await sim.until(lambda r: any(problem.reason is Reason.OUTSIDE_MAINTENANCE_WINDOW for problem in r.problems))
+        started = set()
+        sim.each.append(lambda r: started.update(action.type.name for action in r.running.values() if action.phase == "rollout"))
+        if last_request == "on:m1":
+            sim.kube.blocked_evictions["m1"] = "a PDB"
+            send(sim, "cycle:m1")
+            await sim.until(lambda _: sim.kube.nodes["m1"].unschedulable)
+            sim.kube.blocked_evictions.clear()
+        assert (await ask(sim, last_request)).state is RequestState.DONE
+        await asyncio.sleep(300)
+        assert started <= {"uncordon", "check-flags"}
+        assert not sim.kube.nodes["m1"].unschedulable
+
+    with_proofs(TRIO, scenario)
+
+
+def _with(spec, **changes):
+    return SealClusterSpec.model_validate(spec.dump() | changes)

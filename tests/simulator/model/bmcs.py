@@ -42,6 +42,8 @@ class Bmc:
     tells_uuid: bool = True
     serial: str | None = None
     """What it tells instead of the serial number in the machine's firmware."""
+    forgets_serial: bool = False
+    """True: it tells no serial number while the machine is off."""
     has_board: bool = False
     """True: it also lists a board with GPUs, which cannot be read while the machine is off."""
     has_old_ciphers: bool = False
@@ -106,6 +108,8 @@ class ModelBmcs:
             identity = str(uuid.UUID(bytes_le=uuid.UUID(identity).bytes))
         power = Power.ON if self.has_power(bmc.machine) else Power.OFF
         serial = machine.serial_number if bmc.serial is None else bmc.serial
+        if bmc.forgets_serial and power is Power.OFF:
+            serial = ""
         host = System(HOST, identity.upper(), f"Powering{bmc.changing_to}" if bmc.changing_to else power, serial)
         board = System(BOARD, "", power) if power is Power.ON else System(BOARD, "", "", problem=f"reading {BOARD}: HTTP 503")
         return (board, host) if bmc.has_board else (host,)

@@ -24,8 +24,6 @@ AVOIDED = {
 }
 EXEMPT = {
     "rules/add_ons/losses.py": "its texts are part of the digest with which people acknowledge a loss of data",
-    "rules/power/": "its messages still say switch",
-    "phases/power.py": "its titles still say switch",
 }
 PUBLISHED = ["docs/api.md", "docs/reasons.md", "charts/sealcluster/values.yaml", "charts/sealcluster/files/alerts.yaml"]
 TEMPLATES = ["charts/sealcluster/templates/NOTES.txt", "operator/sealcluster/ui/templates/*.j2"]

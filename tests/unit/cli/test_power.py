@@ -53,7 +53,7 @@ def test_a_host_is_cycled_and_switched_off_and_on(managed, manager):  # noqa: F8
 
     assert power(here, "off 10.0.0.12 --yes --timeout 30m").code == 0
     assert power(here, "status w").out.split()[-1] == "Off"
-    assert "w is off, and its pods and volumes were freed; to switch it on" in here("status").out
+    assert "w is off, and its pods and volumes were freed; to power it on" in here("status").out
     assert power(here, "on w --timeout 30m").code == 0
     assert here("retry --timeout 30m").code == 0
 
@@ -128,7 +128,7 @@ def test_a_rotation_of_the_cas_fails_while_a_worker_is_off_and_ends_once_it_is_o
     done = here("rotate-authorities --retire --yes --timeout 30m")
     assert done.code == 3
     assert "cannot finish while w is in maintenance" in done.err
-    assert "to switch it on: " in done.err
+    assert "to power it on: " in done.err
     assert here("status --exit-code").code != 0
     assert power(here, "on w --timeout 30m").code == 0
     assert here("retry --timeout 30m").code == 0

@@ -34,26 +34,21 @@ async def serve_request(context: Context, value: str) -> None:
     try:
         request = PowerRequest.parse(value)
     except ValueError as error:
-        await _refuse(context, value, str(error))
-        return
-    view = await _look(context, request)
-    why = reason_to_refuse(view, request) or await _contradiction(context, view, request)
-    if why:
-        await _refuse(context, value, why)
-        return
+        why = str(error)
+    else:
+        view = await _look(context, request)
+        why = reason_to_refuse(view, request) or await _contradiction(context, view, request)
 
-    def accepted(state: StateRecord) -> StateRecord:
+    def answered(state: StateRecord) -> StateRecord:
+        if why:
+            return with_refusal(state, POWER_ANNOTATION, Refusal(value, why))
         state = replace(with_served(state, POWER_ANNOTATION, value), power_request=value)
         for name in request.hosts:
             host = view.hosts[name].with_outage(state.outages.get(name))  # its outage may have gone on meanwhile
             state = state.with_outage(name, outage_for(view, host, request.verb, value))
         return state
 
-    await context.executor.update_state(accepted)
-
-
-async def _refuse(context: Context, value: str, why: str) -> None:
-    await context.executor.update_state(lambda state: with_refusal(state, POWER_ANNOTATION, Refusal(value, why)))
+    await context.executor.update_state(answered)
 
 
 async def _look(context: Context, request: PowerRequest) -> ClusterView:

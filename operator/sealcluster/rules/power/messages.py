@@ -15,7 +15,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.rules.commands import power_command
 from sealcluster.rules.names import CHECK_BMCS, POWER
 from sealcluster.rules.power.proof import current_record, reason_not_to_switch
-from sealcluster.rules.power.requests import reason_to_refuse
+from sealcluster.rules.power.requests import is_served_despite_hold, reason_to_refuse
 
 
 def describe(name: str, outage: Outage) -> str:
@@ -24,23 +24,28 @@ def describe(name: str, outage: Outage) -> str:
     freed = ", and its pods and volumes were freed" if outage.freed else ""
     why = "its kubelet and its SSH server are silent" if outage.cause == Cause.REPAIR else "somebody has asked for that"
     texts: dict[str, str] = {
-        Step.SWITCH_OFF: f"{name} is being switched off, because {why}",
+        Step.SWITCH_OFF: f"{name} is being powered off, because {why}",
         Step.FREE: f"{is_off}; its pods and volumes are being freed",
         Step.OFF: f"{is_off}{freed}",
-        Step.SWITCH_ON: f"{is_off}{freed}; it is being switched on",
-        Step.BOOT: f"{name} was switched on, and has not answered yet",
+        Step.SWITCH_ON: f"{is_off}{freed}; it is being powered on",
+        Step.BOOT: f"{name} was powered on, and has not answered yet",
     }
     return texts.get(outage.step) or outage.note or f"{name} is back"
 
 
-def _command(view: ClusterView, verb: Cause, host: HostView) -> str:
-    return power_command(view, PowerRequest(verb, (host.name,)))
+def _offer(view: ClusterView, verb: Cause, host: HostView, purpose: str) -> str:
+    """Return the command for this purpose if its request would be accepted now, and otherwise the obstacle."""
+    request = PowerRequest(verb, (host.name,))
+    why = "the cluster is paused" if view.spec.paused else reason_to_refuse(view, request)
+    if not why and view.hold is not None and not is_served_despite_hold(view, request):
+        why = f"it would wait for {view.hold.waiting_for}"
+    return f"power {verb} is not possible now: {why}" if why else f"{purpose}: {power_command(view, request)}"
 
 
 def _how_to_switch_on(view: ClusterView, host: HostView) -> str:
     if reason_not_to_switch(view, host):
-        return "switch it on; it then returns by itself"
-    return f"to switch it on: {_command(view, Cause.ON, host)}"
+        return "power it on; it then returns by itself"
+    return _offer(view, Cause.ON, host, "to power it on")
 
 
 def how_to_end_maintenance(view: ClusterView, host: HostView) -> str:
@@ -53,18 +58,11 @@ def how_to_end_maintenance(view: ClusterView, host: HostView) -> str:
     return "; ".join(steps)
 
 
-def _how_to_cycle(view: ClusterView, host: HostView, purpose: str) -> str:
-    """Return the command for a power cycle if it would be accepted now, and otherwise the obstacle."""
-    if why := reason_to_refuse(view, PowerRequest(Cause.CYCLE, (host.name,))):
-        return f"a power cycle is not possible now: {why}"
-    return f"{purpose}: {_command(view, Cause.CYCLE, host)}"
-
-
 def _how_to_free(view: ClusterView, host: HostView) -> str:
-    text = f"if you have made sure that it is off, free its pods: {_command(view, Cause.IS_OFF, host)}"
+    text = _offer(view, Cause.IS_OFF, host, "if you have made sure that it is off, free its pods")
     if reason_not_to_switch(view, host):
         return text
-    return f"{_how_to_cycle(view, host, 'to switch it off, free its pods and switch it on')}; {text}"
+    return f"{_offer(view, Cause.CYCLE, host, 'to power it off, free its pods and power it on')}; {text}"
 
 
 def _held_text(held: HeldUp) -> str:
@@ -101,11 +99,11 @@ def not_repaired(view: ClusterView, host: HostView, why: str) -> Problem:
 
 def not_back(view: ClusterView, host: HostView, minutes: float) -> Problem:
     """Return the problem of a host that has not come on, or has not booted."""
-    text = f"{host.name} was switched on more than {minutes:.0f} minutes ago, and does not answer"
-    remedy = f"look at its console; {_how_to_cycle(view, host, 'to try again')}"
+    text = f"{host.name} was powered on more than {minutes:.0f} minutes ago, and does not answer"
+    remedy = f"look at its console; {_offer(view, Cause.CYCLE, host, 'to try again')}"
     if host.outage is not None and host.outage.step == Step.SWITCH_ON:
-        text = f"{host.name} could not be switched on for more than {minutes:.0f} minutes"
-        remedy = "check its power supply and its BMC, or switch it on by hand"
+        text = f"{host.name} could not be powered on for more than {minutes:.0f} minutes"
+        remedy = "check its power supply and its BMC, or power it on by hand"
     return Problem(Reason.HOST_NOT_REPAIRED, text, host.name, POWER, remedy)
 
 
@@ -127,13 +125,13 @@ def unusable_bmcs(view: ClusterView) -> dict[str, str]:
 def _outage_warning(view: ClusterView, host: HostView, outage: Outage) -> str:
     if host.spec is None and outage.may_be_off:
         return (
-            f"{host.name} has left the spec after its power was cut: switch it on by hand so that it can be cleaned, or give it up as lost"
+            f"{host.name} has left the spec after its power was cut: power it on by hand so that it can be cleaned, or give it up as lost"
         )
     text = describe(host.name, outage)
     if outage.step == Step.OFF:
         return f"{text}; {_how_to_switch_on(view, host)}"
     is_pending = outage.cause != Cause.REPAIR and not outage.may_be_off
-    return f"{text}; to withdraw that: {_command(view, Cause.ON, host)}" if is_pending else text
+    return f"{text}; {_offer(view, Cause.ON, host, 'to withdraw that')}" if is_pending else text
 
 
 def power_warnings(view: ClusterView) -> Iterator[str]:

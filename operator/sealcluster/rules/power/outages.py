@@ -1,89 +1,218 @@
-"""Decide how the outage of a host goes on: switch off, free, switch on, and take back."""
+"""Decide the next step towards the power that a host is wanted to have.
+
+The record of an outage has that wish (`cause`), the conditions under which it was accepted (`request`, `boot_id`, `drains`, `urgent`),
+and what was seen so far (`step`). A cut needs all conditions to hold again at each order. Powering on needs none of them.
+"""
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 from sealcluster.api import POWER_ANNOTATION
-from sealcluster.core.activities import was_drained_for_maintenance
+from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity, was_drained_for_maintenance
+from sealcluster.core.errors import TransientError
 from sealcluster.core.host_view import HostView
-from sealcluster.core.plan import Stops
+from sealcluster.core.plan import ActionType, Stops, action_key
+from sealcluster.core.ports.power import Power, System
 from sealcluster.core.ports.workload import OFF_FOR_NOW, OUT_OF_SERVICE
 from sealcluster.core.state import Cause, Outage, Step
+from sealcluster.core.unknown import UNKNOWN, Answer, Unknown
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
-from sealcluster.rules.disruption import reason_not_to_disrupt
-from sealcluster.rules.power.proof import reason_not_to_switch
-from sealcluster.rules.power.repair import is_overdue, is_own_host, still_needs_repair
-from sealcluster.rules.power.requests import is_still_urgent, reason_to_stay_reachable
+from sealcluster.rules.disruption import cordoned, reason_not_to_disrupt
+from sealcluster.rules.names import POWER, REACHABLE_API_SERVER
+from sealcluster.rules.power.proof import proven_system, reason_not_to_switch
+from sealcluster.rules.power.repair import has_absent_bmc, is_dead, is_overdue, is_own_host, still_needs_repair
+from sealcluster.rules.power.requests import is_still_urgent, needs_drain, reason_to_stay_reachable
 from sealcluster.rules.requests import requested
 
-OBEDIENCE = 180.0
+SWITCH_OFF = ActionType("switch-off", "power off", Stops.POWER)
+AWAIT_OFF = ActionType("await-off", "see whether it has gone off", Stops.NOTHING)
+CALL_OFF = ActionType("call-off", "leave it powered on", Stops.NOTHING)
+FREE = ActionType("free", "free its pods and volumes", Stops.PODS)
+SKIP_FREE = ActionType("skip-free", "give up freeing its pods", Stops.NOTHING)
+SWITCH_ON = ActionType("switch-on", "power on", Stops.NOTHING)
+TAKE_BACK = ActionType("take-back", "take it back", Stops.NOTHING)
+FORGET = ActionType("forget", "record the end of its outage", Stops.NOTHING)
+
+REQUEST_DEADLINE = 86400.0
+"""Seconds after which a cut that is still held up is called off, because nobody expects it any more."""
+ORDERS, ORDER_INTERVAL = 4, 30.0
+"""How often a cut is ordered at most, and the seconds in between. A busy BMC drops orders, and so does an operator that is killed."""
+OFF_DEADLINE = 180.0
 """Seconds after its last order within which a BMC may still cut the power."""
 FREE_DEADLINE = 180.0
-"""Seconds after which a host is switched on although its pods could not be freed. The API may need this very host."""
+"""Seconds after which a host is powered on although its pods could not be freed. The API may need this very host."""
+ON_DEADLINE = 60.0
+"""Seconds after which an order to power on has failed. It is then repeated, for as long as the host is off."""
 
 
-def reason_to_call_off(view: ClusterView, host: HostView, outage: Outage) -> str:
-    """Return why the power must not be cut any more; empty if it is still to be."""
+class Reading(NamedTuple):
+    """What the host's BMC says at this moment."""
+
+    system: System
+    since_order: float | None
+    """Seconds since the last order of this step; None if none is pending."""
+
+
+class NextStep(NamedTuple):
+    """What to do for an outage now. With neither `wait`, `order` nor `then`, that is to read the BMC."""
+
+    kind: ActionType
+    why: str = ""
+    wait: Wait | None = None
+    order: Power | None = None
+    then: Step | None = None
+    """The step to record, because the present one is over."""
+
+
+def next_step(view: ClusterView, host: HostView, outage: Outage, bmc: Reading | Unknown = UNKNOWN) -> NextStep | None:
+    """Return what to do for this outage; None if only a person or another phase can go on.
+
+    A plan has no reading of the BMC. Raises TransientError for a reading which shows that an order to power on has failed.
+    """
+    if outage.step == Step.ENDED:
+        is_at_work = not _has_our_taint(view, host) and not is_drained_for_outage(view, host)
+        return NextStep(FORGET) if is_at_work or view.deleting else None
+    if has_returned(view, host, outage):
+        return NextStep(TAKE_BACK, "it runs again", then=Step.ENDED)
+    if outage.step == Step.SWITCH_OFF:
+        return _towards_off(view, host, outage, bmc)
+    awaits_host = NextStep(TAKE_BACK, wait=waits.answer(host.name))
+    if outage.step in (Step.FREE, Step.SWITCH_ON) and host.spec is None:  # its BMC has left the spec with it
+        return awaits_host
+    if outage.step == Step.FREE:
+        return _towards_free(view, host, outage)
+    if outage.step == Step.SWITCH_ON:
+        return _towards_on(host, bmc)
+    return awaits_host if outage.step == Step.BOOT and not is_overdue(view, outage) else None
+
+
+def _towards_off(view: ClusterView, host: HostView, outage: Outage, bmc: Reading | Unknown) -> NextStep:
+    objection = _reason_to_call_off(view, host, outage)
+    wait = None if objection else _wait_before_cut(view, host, outage)
+    if not outage.orders and objection:
+        return _call_off(objection)
+    if not outage.orders and wait:
+        return NextStep(SWITCH_OFF, wait=wait)
+    if bmc is UNKNOWN:
+        return _after_order(view, host, outage) if outage.orders else NextStep(SWITCH_OFF)
+    if bmc.system.power == Power.OFF:
+        # Even a drained host is freed: its kubelet may have died first.
+        lacks_api = not view.cluster.reachable and outage.cause != Cause.REPAIR
+        return NextStep(AWAIT_OFF, then=step_after_freeing(outage) if lacks_api else Step.FREE)
+    if outage.cause == Cause.REPAIR and has_absent_bmc(view, host):
+        return _call_off("its BMC answers again, so it may be booting")
+    is_due = _is_cut_due(view, host, outage, bmc)
+    if is_due and not objection and not wait:
+        return NextStep(SWITCH_OFF, order=Power.OFF)
+    if (bmc.since_order or 0.0) >= OFF_DEADLINE:
+        return _call_off(f"its BMC still reports the power as {bmc.system.power or 'unknown'}")
+    return NextStep(SWITCH_OFF if is_due else AWAIT_OFF)
+
+
+def _after_order(view: ClusterView, host: HostView, outage: Outage) -> NextStep:
+    """Return the step while a BMC that may still cut the power has not been read."""
+    is_unreadable = host.spec is None or action_key(POWER, host.name, AWAIT_OFF) in view.failures
+    if is_unreadable and host.facts is not None and abs(view.now - outage.time) >= OFF_DEADLINE:
+        return _call_off("it still answers, and its BMC does not")
+    return NextStep(AWAIT_OFF, wait=waits.answer(host.name) if host.spec is None else None)
+
+
+def _is_cut_due(view: ClusterView, host: HostView, outage: Outage, bmc: Reading) -> bool:
+    is_proven = proven_system(view.state.bmcs[host.name], [bmc.system]) is not None  # powering on needs less
+    is_obeying = bmc.since_order is not None and (bmc.since_order < ORDER_INTERVAL or bmc.system.power == "PoweringOff")
+    return is_proven and outage.orders < ORDERS and not is_obeying
+
+
+def _call_off(why: str) -> NextStep:
+    return NextStep(CALL_OFF, why, then=Step.ENDED)
+
+
+def _towards_free(view: ClusterView, host: HostView, outage: Outage) -> NextStep:
+    is_hindered = not view.cluster.reachable or view.hold is not None or action_key(POWER, host.name, FREE) in view.failures
+    is_given_up = view.deleting or (is_hindered and abs(view.now - outage.time) >= FREE_DEADLINE)
+    if is_given_up and step_after_freeing(outage) is Step.SWITCH_ON:
+        return NextStep(SKIP_FREE, "it must not stay off", then=Step.SWITCH_ON)
+    return NextStep(FREE, wait=None if view.cluster.reachable else REACHABLE_API_SERVER)
+
+
+def _towards_on(host: HostView, bmc: Reading | Unknown) -> NextStep:
+    if bmc is UNKNOWN:
+        return NextStep(SWITCH_ON)
+    if bmc.system.power == Power.ON:
+        return NextStep(SWITCH_ON, then=Step.BOOT)
+    if (bmc.since_order or 0.0) >= ON_DEADLINE:
+        text = f"powering {host.name} on: its BMC still reports the power as {bmc.system.power or 'unknown'}"
+        raise TransientError(text, reason=Reason.BMC_UNAVAILABLE, host=host.name)
+    return NextStep(SWITCH_ON, order=Power.ON if bmc.since_order is None else None)
+
+
+def _reason_to_call_off(view: ClusterView, host: HostView, outage: Outage) -> str:
+    """Return which of the accepted conditions has ended for good; empty if the power is still to be cut."""
     if view.deleting:
         return "the cluster is being deleted"
     if outage.cause == Cause.REPAIR:
         return "" if still_needs_repair(view, host) else "it no longer needs a repair, or may not have one"
     if outage.cause == Cause.ON:
-        return "somebody has asked to switch it on"
+        return "somebody has asked to power it on"
     asked = view.annotations.get(POWER_ANNOTATION)
     if asked is None or (asked != outage.request and not view.by_operator):
         return "the request was withdrawn" if view.by_operator else "the command that asked for it has ended"
-    node = view.node(host)
+    if view.now - outage.began >= REQUEST_DEADLINE:
+        return "the request was held up for 24 hours"
     has_booted = host.facts is not None and host.facts.boot_id != outage.boot_id
-    takes_pods = node is not None and node.ready and not outage.drains
-    if has_booted or takes_pods:
+    if has_booted or (needs_drain(view, host) is Answer.YES and not outage.drains):
         return "it has come back since the request"
     return reason_not_to_switch(view, host) or reason_to_stay_reachable(view, host)
 
 
-def wait_before_switching_off(view: ClusterView, host: HostView, outage: Outage) -> Wait | None:
-    """Return what must happen before the power is cut; None if nothing must."""
+def _wait_before_cut(view: ClusterView, host: HostView, outage: Outage) -> Wait | None:
+    """Return which of the accepted conditions does not hold yet; None if all do."""
     if requested(view, POWER_ANNOTATION):  # it may withdraw this one
         return waits.for_time("the answer to a newer request")
-    node = view.node(host)
     urgent = is_still_urgent(view, host, outage)
-    cannot_be_drained = urgent or (host.silent and node is not None and node.stale)
-    if outage.drains and not cannot_be_drained and not is_drained(host):
+    may_run_pods = not (urgent or is_dead(view, host) or was_drained_for_maintenance(host))
+    if may_run_pods and outage.drains:
         return waits.for_step("its drain", "maintenance", host.name)
+    if may_run_pods and needs_drain(view, host) is UNKNOWN:
+        return REACHABLE_API_SERVER
     if is_own_host(view, host):
         return waits.for_time("the operator to move to another host", host.name)
     return reason_not_to_disrupt(view, host, Stops.POWER, urgent=urgent)
 
 
-def is_drained(host: HostView) -> bool:
-    """Return True if the host was drained for its outage or its maintenance."""
-    return was_drained_for_maintenance(host)
+def is_drained_for_outage(view: ClusterView, host: HostView) -> bool:
+    """Return True if nothing but an outage that has ended keeps pods off the host. The rollout uncordons it."""
+    outage = view.state.outages.get(host.name)
+    if outage is None or not outage.drains or host.set_aside or host.leaving:
+        return False
+    return was_drained_for_maintenance(host) or (cordoned(view, host) and Activity.UPDATE not in host.activities)
 
 
 def step_after_freeing(outage: Outage) -> Step:
-    """Return whether the host now stays off, or is switched on."""
+    """Return whether the host now stays off, or is powered on."""
     return Step.OFF if outage.cause in (Cause.OFF, Cause.IS_OFF) else Step.SWITCH_ON
 
 
-def step_after_switching_off(view: ClusterView, outage: Outage) -> Step:
-    """Return the step that follows once the BMC says Off. Even a drained host is freed: its kubelet may have died first."""
-    lacks_api = not view.cluster.reachable and outage.cause != Cause.REPAIR
-    return step_after_freeing(outage) if lacks_api else Step.FREE
+def _is_seen_running(view: ClusterView, host: HostView) -> bool:
+    node = view.node(host)
+    return host.facts is not None or (node is not None and node.ready)
 
 
 def has_returned(view: ClusterView, host: HostView, outage: Outage) -> bool:
     """Return True if a host that was off runs again. The facts of a host that ran until the cut may be older than that."""
     if outage.cause == Cause.IS_OFF:
-        node = view.node(host)
-        return host.facts is not None or (node is not None and node.ready)
+        return _is_seen_running(view, host)
     if outage.step == Step.SWITCH_OFF or host.facts is None:
         return False
     is_newer = host.facts_age < abs(view.now - outage.time)
     return is_newer and host.facts.boot_id != outage.boot_id
 
 
-def has_our_taint(view: ClusterView, host: HostView) -> bool:
+def _has_our_taint(view: ClusterView, host: HostView) -> bool:
     """Return True if we have marked the Node as out of service. A person's taint has another value, and stays."""
     node = view.node(host)
     return node is not None and any((key, value) == (OUT_OF_SERVICE, OFF_FOR_NOW) for key, value, _ in node.taints)
@@ -91,20 +220,12 @@ def has_our_taint(view: ClusterView, host: HostView) -> bool:
 
 def needs_taint_removed(view: ClusterView, host: HostView) -> bool:
     """Return True if the host runs and its Node is still out of service, also if a restore of etcd has brought the taint back."""
-    node = view.node(host)
     is_being_freed = host.outage is not None and host.outage.step == Step.FREE
-    runs = host.facts is not None or (node is not None and node.ready)
     is_staying = not host.leaving and not view.deleting
-    return runs and not is_being_freed and is_staying and has_our_taint(view, host)
-
-
-def is_back_at_work(view: ClusterView, host: HostView) -> bool:
-    """Return True if nothing is left of an outage that has ended. The rollout ends the drain."""
-    takes_pods = not has_our_taint(view, host) and (host.set_aside or not is_drained(host))
-    return takes_pods or view.deleting
+    return _has_our_taint(view, host) and _is_seen_running(view, host) and is_staying and not is_being_freed
 
 
 def is_coming_on(view: ClusterView, host: HostView) -> bool:
-    """Return True if the host is being switched on, and still has time to answer."""
+    """Return True if the host is being powered on, and still has time to answer."""
     outage = host.outage
     return outage is not None and step_after_freeing(outage) is Step.SWITCH_ON and not is_overdue(view, outage)

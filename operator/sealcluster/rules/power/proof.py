@@ -139,6 +139,16 @@ def proven_system(record: BmcRecord, systems: Sequence[System]) -> System | None
     return own[0] if len(own) == 1 else None
 
 
+def system_in_outage(record: BmcRecord, systems: Sequence[System]) -> System | None:
+    """Return the host's system while it may be off. Some BMCs then forget its marks, which is no reason to leave it off."""
+    for system in systems:
+        has_lost_serial = not _serial(system.serial) and _digest(replace(system, serial=record.serial_number)) == record.system_digest
+        is_alone_and_blank = len(systems) == 1 and not _marks(system.uuid, system.serial)
+        if (has_lost_serial or is_alone_and_blank) and not system.problem:
+            return system
+    return proven_system(record, systems)
+
+
 def current_record(view: ClusterView, host: HostView) -> BmcRecord | None:
     """Return the result of the last check, unless the host has another BMC or other hardware by now."""
     record = view.state.bmcs.get(host.name)

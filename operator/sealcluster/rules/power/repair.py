@@ -1,8 +1,11 @@
-"""Decide whether `spec.hostRepair` may switch a dead host off."""
+"""Decide whether `spec.hostRepair` may power a dead host off."""
 
 from __future__ import annotations
 
+import math
+
 from sealcluster.api import duration
+from sealcluster.core.activities import Activity
 from sealcluster.core.host_view import HostView
 from sealcluster.core.objects import short_list
 from sealcluster.core.state import Outage, Step
@@ -48,16 +51,13 @@ def has_absent_bmc(view: ClusterView, host: HostView) -> bool:
 
 
 def is_excused(view: ClusterView, host: HostView) -> bool:
-    """Return True while the host may be off for a reason that we know, or may just have been switched on."""
+    """Return True while the host may be off for a reason that we know, or may just have been powered on."""
     return view.spec.paused or _has_other_plans(view, host) or has_absent_bmc(view, host)
 
 
 def _has_other_plans(view: ClusterView, host: HostView) -> bool:
-    if host.entry is None or host.spec is None or host.leaving or host.set_aside:
-        return True
-    is_moving = bool(host.entry.moved_from) or host.wanted_ip != host.node_ip
-    is_restored = view.restoring or view.rebuilding
-    return is_moving or is_restored or host.booting
+    is_busy = not host.activities.isdisjoint((Activity.REMOVAL, Activity.MAINTENANCE, Activity.MOVE))
+    return host.entry is None or is_busy or host.booting or view.restoring or view.rebuilding
 
 
 def _is_repairable(view: ClusterView, host: HostView) -> bool:
@@ -66,25 +66,12 @@ def _is_repairable(view: ClusterView, host: HostView) -> bool:
     return is_asked_for and is_dead(view, host) and not _has_other_plans(view, host)
 
 
-def _patience(view: ClusterView, host: HostView) -> float | None:
-    """Return for how many seconds a dead host must be silent before its repair; None if it is no case for one."""
+def seconds_until_repair(view: ClusterView, host: HostView, *, after_trouble: bool = True) -> float | None:
+    """Return how much longer a dead host waits; None if it is no case for a repair. The wait begins anew after wider trouble."""
     if view.spec.host_repair is None or host.outage is not None or not _is_repairable(view, host):
         return None
-    return duration(view.spec.host_repair.after).total_seconds()
-
-
-def has_been_dead_for_long(view: ClusterView, host: HostView) -> bool:
-    """Return True if the host has been silent for the set time. It then gets a repair, or people are told why not."""
-    patience = _patience(view, host)
-    return patience is not None and min(host.silent_for or 0.0, host.node_stale_for) >= patience
-
-
-def seconds_until_repair(view: ClusterView, host: HostView) -> float | None:
-    """Return how much longer a dead host waits; None if it is no case for a repair. The wait begins anew after wider trouble."""
-    patience = _patience(view, host)
-    if patience is None:
-        return None
-    return max(0.0, patience - min(host.silent_for or 0.0, host.node_stale_for, view.calm_for))
+    dead_for = min(host.silent_for or 0.0, host.node_stale_for, view.calm_for if after_trouble else math.inf)
+    return max(0.0, duration(view.spec.host_repair.after).total_seconds() - dead_for)
 
 
 def failing_together(view: ClusterView) -> list[str]:
@@ -112,17 +99,13 @@ def reason_to_leave_dead(view: ClusterView, host: HostView) -> str:
     return reason_not_to_switch(view, host)
 
 
-def busy_host(view: ClusterView) -> HostView | None:
-    """Return a host that is being switched or rebooted by us. A repair begins only after that."""
-    for host in view.desired:
-        outage = host.outage
-        if outage is not None and is_overdue(view, outage):
-            outage = None
-        is_switched = outage is not None and outage.may_be_off and outage.step != Step.OFF
-        is_next = outage is not None and outage.step == Step.SWITCH_OFF and not outage.drains and not has_absent_bmc(view, host)
-        if is_switched or is_next or host.booting:
-            return host
-    return None
+def holds_up_repairs(view: ClusterView, host: HostView) -> bool:
+    """Return True while we switch or reboot this host. A repair begins only after that, or after its deadline."""
+    outage = host.outage
+    if outage is None or outage.step == Step.OFF or is_overdue(view, outage):
+        return host.booting
+    is_next = not outage.drains and not has_absent_bmc(view, host)
+    return outage.may_be_off or is_next or host.booting
 
 
 def still_needs_repair(view: ClusterView, host: HostView) -> bool:

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from sealcluster.api import POWER_ANNOTATION
 from sealcluster.api.ssh import jump_hosts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.power import PowerRequest
-from sealcluster.core.quorum import etcd_state
-from sealcluster.core.state import Cause, Outage, Step
+from sealcluster.core.quorum import etcd_works
+from sealcluster.core.requests import with_refusal
+from sealcluster.core.state import Cause, Outage, Refusal, StateRecord, Step
+from sealcluster.core.unknown import UNKNOWN, Answer
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import reason_to_keep_quorum
 from sealcluster.rules.power.proof import reason_not_to_switch
@@ -18,8 +21,9 @@ from sealcluster.rules.power.repair import is_overdue, is_own_host
 def reason_to_refuse(view: ClusterView, request: PowerRequest) -> str:
     """Return why the request is not carried out; empty if it is."""
     if view.deleting and request.verb is not Cause.ON:
-        return "the cluster is being deleted, so hosts are only switched on"
-    members = {host.name: host for host in view.desired if host.entry is not None}
+        return "the cluster is being deleted, so hosts are only powered on"
+    candidates = view.hosts.values() if request.verb is Cause.ON else view.desired  # one that leaves must be on to be cleaned
+    members = {host.name: host for host in candidates if host.entry is not None and host.spec is not None}
     for name in request.hosts:
         if name not in members or not view.initialized:
             return f"{name} is no host of the running cluster, or is leaving it"
@@ -59,11 +63,30 @@ def awaits_stale_node(view: ClusterView, request: PowerRequest) -> bool:
 
 def is_urgent(view: ClusterView, host: HostView, cause: str) -> bool:
     """Return True if a person's power cycle may now go without a drain and a quorum, because the cluster is down."""
-    if cause != Cause.CYCLE or etcd_state(view).healthy:
-        return False
+    works = etcd_works(view)
     # A member that is not observed may work. Only a cycle that could repair etcd is worth that risk.
-    is_unknown = any(other.facts is None and other.was_control_plane for other in view.hosts.values() if other.entry)
-    return host.was_control_plane or not is_unknown
+    return cause == Cause.CYCLE and (works is Answer.NO or (works is UNKNOWN and host.was_control_plane))
+
+
+def may_cycle_despite_hold(view: ClusterView) -> bool:
+    """Return True if a command's urgent cycle may run now. It is no old request, and may revive the only host that can confirm the records."""
+    return view.hold is not None and view.hold.problem is None and not view.by_operator
+
+
+def is_served_despite_hold(view: ClusterView, request: PowerRequest) -> bool:
+    """Return True if the request needs no confirmed records. Powering on is safe."""
+    if request.verb is Cause.ON:
+        return not view.inside
+    host = view.hosts.get(request.hosts[0])
+    return host is not None and may_cycle_despite_hold(view) and is_urgent(view, host, request.verb)
+
+
+def needs_drain(view: ClusterView, host: HostView) -> Answer:
+    """Tell whether the host may run pods that a cut would kill. Only the API knows that of a host which we cannot reach."""
+    if not view.cluster.reachable:
+        return UNKNOWN
+    node = view.node(host)
+    return Answer.of(node is not None and (node.ready or host.facts is not None))
 
 
 def is_still_urgent(view: ClusterView, host: HostView, outage: Outage) -> bool:
@@ -72,21 +95,21 @@ def is_still_urgent(view: ClusterView, host: HostView, outage: Outage) -> bool:
 
 
 def reason_to_stay_reachable(view: ClusterView, host: HostView) -> str:
-    """Return why the host could not be switched on again, because the way to its BMC leads through it; empty if it could."""
+    """Return why the host could not be powered on again, because the way to its BMC leads through it; empty if it could."""
     if host.spec is None or host.spec.bmc is None or host.spec.bmc.direct:
         return ""
     ssh = view.spec.ssh_settings(host.spec)
     observed = (host.facts.hostname, *host.facts.addresses) if host.facts is not None else ()
     own = {address for address in (host.node_ip, *observed) if not address.startswith("127.")}
     if any(jump.address in own or (jump.address, jump.port) == (host.address, ssh.port) for jump in jump_hosts(ssh.bastion)):
-        return f"{host.name} is the jump host for its own BMC, so it could not be switched on again; set bmc.direct if the BMC needs none"
+        return f"{host.name} is the jump host for its own BMC, so it could not be powered on again; set bmc.direct if the BMC needs none"
     return ""
 
 
 def _reason_to_stay_on(view: ClusterView, host: HostView, verb: Cause) -> str:
     outage = host.outage
     if outage is not None and outage.step not in (Step.OFF, Step.SWITCH_OFF) and not is_overdue(view, outage):
-        return f"{host.name} is being switched already"
+        return f"{host.name} is being powered off or on already"
     if is_own_host(view, host) and not view.inside:
         return f"SealCluster itself runs on {host.name}"
     if why := reason_to_stay_reachable(view, host):
@@ -95,7 +118,7 @@ def _reason_to_stay_on(view: ClusterView, host: HostView, verb: Cause) -> str:
         return ""
     if wait := reason_to_keep_quorum(view, host):
         return f"etcd would lose its quorum, which needs {wait}"
-    if host.facts is not None and not view.cluster.reachable:
+    if needs_drain(view, host) is UNKNOWN:
         return f"no API server answers, so {host.name} cannot be drained"
     return ""
 
@@ -110,8 +133,7 @@ def outage_for(view: ClusterView, host: HostView, verb: Cause, value: str) -> Ou
         return _switching_on(view, host, outage)
     if before.step == Step.SWITCH_OFF and before.orders:
         return outage  # the BMC may still obey
-    node = view.node(host)
-    drains = before.drains or (node is not None and (node.ready or host.facts is not None))
+    drains = before.drains or needs_drain(view, host) is Answer.YES
     boot_id = host.facts.boot_id if host.facts is not None else ""
     return replace(outage, drains=drains, boot_id=boot_id).at(Step.SWITCH_OFF, view.now)
 
@@ -121,6 +143,15 @@ def _switching_on(view: ClusterView, host: HostView, outage: Outage) -> Outage:
         return outage  # that step ends first
     is_running = host.facts is not None and not outage.may_be_off
     if is_running or reason_not_to_switch(view, host):
-        return replace(outage, note=f"{host.name} is not switched").at(Step.ENDED, view.now)
+        return replace(outage, note=f"the power of {host.name} is left as it is").at(Step.ENDED, view.now)
     boot_id = outage.boot_id if outage.may_be_off else ""  # a host that was never cut may return with the same boot
     return replace(outage, boot_id=boot_id).at(Step.SWITCH_ON, view.now)
+
+
+def with_cut_called_off(state: StateRecord, name: str, why: str, now: float) -> StateRecord:
+    """Return the record in which the outage has ended although its host was not seen to be off. Its request must not read as done."""
+    outage, note = state.outages[name], f"{name} was not powered off: {why}"
+    state = state.with_outage(name, replace(outage, note=note).at(Step.ENDED, now))
+    if outage.cause not in (Cause.OFF, Cause.CYCLE) or state.power_request != outage.request:
+        return state
+    return replace(with_refusal(state, POWER_ANNOTATION, Refusal(outage.request, note)), power_request="")

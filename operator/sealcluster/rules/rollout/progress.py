@@ -15,6 +15,7 @@ from sealcluster.rules.etcd.quota import quota_too_low
 from sealcluster.rules.kubelet_settings import fields_that_need_a_drain
 from sealcluster.rules.kubernetes_versions import next_intermediate
 from sealcluster.rules.names import never_ended, running_job
+from sealcluster.rules.power.outages import is_drained_for_outage
 from sealcluster.rules.rollout.approval import missing_approval
 from sealcluster.rules.rollout.operating_system import reason_for_os_work, task_due
 from sealcluster.rules.rollout.refusals import has_refused, has_tried_settings
@@ -40,15 +41,23 @@ def narrowing_settings(view: ClusterView, host: HostView) -> list[str]:
     return fields_that_need_a_drain(view, host)
 
 
+def only_returns(view: ClusterView, host: HostView) -> bool:
+    """Return True if a host that was drained for its power takes pods again first. Its update needs its own window and approval."""
+    if host.facts is None or not is_drained_for_outage(view, host):
+        return False
+    return not earlier_update_failed(view, host) and not _is_being_configured(view, host)
+
+
 def waits_for_update(view: ClusterView, host: HostView) -> bool:
     """Return True if the host needs an update that has not begun."""
-    if needs_drain(view, host):
-        return True
-    return needs_settings(view, host) and not update_begun(view, host)
+    needs_update = needs_drain(view, host) or needs_settings(view, host)
+    return needs_update and not update_begun(view, host)
 
 
 def update_begun(view: ClusterView, host: HostView) -> bool:
     """Return True if the update of the host has begun and not ended."""
+    if only_returns(view, host):
+        return True
     if needs_drain(view, host):
         return False
     if _is_being_configured(view, host) or host.name in view.updates.updating:
