@@ -9,9 +9,8 @@ from collections.abc import Callable, Iterable, Iterator
 
 from sealcluster.api import POWER_ANNOTATION
 from sealcluster.api.status import HostState
-from sealcluster.core.activities import Activity
 from sealcluster.core.host_view import HostView
-from sealcluster.core.permits import OUT_OF_SERVICE, RECORDS, UPKEEP, Permit
+from sealcluster.core.permits import Permit
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.power import PowerRequest
 from sealcluster.core.state import Cause, Outage, Step
@@ -23,7 +22,7 @@ from sealcluster.phases.steps.switching import Switching
 from sealcluster.rules import waits
 from sealcluster.rules.names import CHECK_BMCS, POWER
 from sealcluster.rules.power import messages, outages, repair
-from sealcluster.rules.power.outages import AWAIT_OFF, CALL_OFF, FORGET, FREE, SKIP_FREE, SWITCH_OFF, SWITCH_ON, TAKE_BACK
+from sealcluster.rules.power.outages import AWAIT_OFF, CALL_OFF, FREE, SWITCH_OFF, SWITCH_ON
 from sealcluster.rules.power.proof import current_record, is_check_due
 from sealcluster.rules.power.requests import is_served_despite_hold, is_still_urgent, may_cycle_despite_hold
 from sealcluster.rules.requests import requested
@@ -38,8 +37,7 @@ class PowerControl(Phase):
 
     name = POWER
     title = "controlling the power of hosts"
-    # Restores and deletions need every host.
-    permit = UPKEEP.also_during(Activity.RESTORE, Activity.DELETION, Activity.REMOVAL, *OUT_OF_SERVICE)
+    permit = outages.POWER_CONTROL
     installs = False
     host_state = HostState.MAINTENANCE
     changes_nodes = True
@@ -58,8 +56,8 @@ class PowerControl(Phase):
         return PhasePlan(actions, problems)
 
     def permit_of(self, view: ClusterView, action: Action) -> Permit:
-        """Let the steps that need no records pass without them."""
-        return self.permit.without(*RECORDS) if _passes_hold(view, action) else self.permit
+        """Let a request to power on, and a command's urgent cycle, pass without confirmed records."""
+        return outages.POWERING_ON if _passes_hold(view, action) else super().permit_of(view, action)
 
     def _action(self, kind: ActionType, host: HostView, why: str, wait: Wait | None = None, *, urgent: bool = False) -> Action:
         """Return an action in a queue of its own, because the host's other actions may hang on its dead connection."""
@@ -123,12 +121,13 @@ class PowerControl(Phase):
 
 
 def _passes_hold(view: ClusterView, action: Action) -> bool:
-    """Return True for a step that needs no confirmed records. An operator inside the cluster leaves all to a command that restores."""
+    """Return True for a request, or a step of a power cut, that needs no confirmed records."""
     if action.type is SERVE:
         try:
-            return is_served_despite_hold(view, PowerRequest.parse(view.annotations[POWER_ANNOTATION]))
+            return is_served_despite_hold(view, PowerRequest.parse(view.annotations.get(POWER_ANNOTATION, "")))
         except ValueError:  # it is refused once the hold has ended
             return False
-    if action.type in (SWITCH_OFF, AWAIT_OFF, CALL_OFF):
-        return may_cycle_despite_hold(view) and view.state.outages[action.host].urgent
-    return action.type in (SKIP_FREE, SWITCH_ON, TAKE_BACK, FORGET) and not view.inside
+    if action.type not in (SWITCH_OFF, AWAIT_OFF, CALL_OFF):
+        return False
+    outage = view.state.outages.get(action.host)  # the record of a running action may be gone
+    return outage is not None and outage.urgent and may_cycle_despite_hold(view)

@@ -178,7 +178,8 @@ class Rollout(Phase):
     def permit_of(self, view: ClusterView, action: Action) -> Permit:
         """Let an update that has begun end: its images were chosen then, and the task runs when its script is back."""
         permit = super().permit_of(view, action)
-        return permit.without(Input.TASK_SCRIPT, Input.ALL_IMAGES) if _ends_an_update(view, action) else permit
+        lacks_something = bool(view.problems or view.unknown_images)
+        return permit.without(Input.TASK_SCRIPT, Input.ALL_IMAGES) if lacks_something and _ends_an_update(view, action) else permit
 
     def _record_action(self, view: ClusterView) -> Action:
         """Return the action that records what the hosts run, after it has restarted kube-proxy if that is due."""
@@ -506,7 +507,7 @@ class Rollout(Phase):
 
 def _ends_an_update(view: ClusterView, action: Action) -> bool:
     """Return True for a step on a host whose update has begun."""
-    return action.type is not RECORD and update_begun(view, view.hosts[action.host])
+    return action.type is not RECORD and action.host in view.hosts and update_begun(view, view.hosts[action.host])
 
 
 def _takes_pods_after_refusal(view: ClusterView, host: HostView) -> bool:

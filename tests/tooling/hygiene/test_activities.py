@@ -5,6 +5,7 @@ import importlib
 import os
 import sys
 from pathlib import Path
+from types import ModuleType
 
 import pytest
 
@@ -24,8 +25,11 @@ Which action may start during which activity, and which inputs it needs. UPDATE_
 
 
 def types_of(phase):
-    """The types of action that the module of a phase defines or imports."""
-    return {value for value in vars(sys.modules[type(phase).__module__]).values() if isinstance(value, ActionType)}
+    """The types of action that the module of a phase defines or imports, also with a whole module of rules."""
+    names = vars(sys.modules[type(phase).__module__]).values()
+    rules = [each for each in names if isinstance(each, ModuleType) and each.__name__.startswith("sealcluster.rules")]
+    values = (*names, *(value for module in rules for value in vars(module).values()))
+    return {value for value in values if isinstance(value, ActionType)}
 
 
 def cell(permit, activity):

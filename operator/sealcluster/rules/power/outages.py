@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from sealcluster.api import POWER_ANNOTATION
 from sealcluster.api.conditions import Reason
+from sealcluster.core import permits
 from sealcluster.core.activities import Activity, was_drained_for_maintenance
 from sealcluster.core.errors import TransientError
 from sealcluster.core.host_view import HostView
@@ -28,14 +29,19 @@ from sealcluster.rules.power.repair import has_absent_bmc, is_dead, is_overdue, 
 from sealcluster.rules.power.requests import is_still_urgent, needs_drain, reason_to_stay_reachable
 from sealcluster.rules.requests import requested
 
+POWER_CONTROL = permits.UPKEEP.also_during(Activity.RESTORE, Activity.DELETION, Activity.REMOVAL, *permits.OUT_OF_SERVICE)
+"""Restores and deletions need every host."""
+POWERING_ON = POWER_CONTROL.without(*permits.RECORDS)
+"""That is the safe direction, and the host may be the only one that can confirm the records."""
+
 SWITCH_OFF = ActionType("switch-off", "power off", Stops.POWER)
 AWAIT_OFF = ActionType("await-off", "see whether it has gone off", Stops.NOTHING)
 CALL_OFF = ActionType("call-off", "leave it powered on", Stops.NOTHING)
 FREE = ActionType("free", "free its pods and volumes", Stops.PODS)
-SKIP_FREE = ActionType("skip-free", "give up freeing its pods", Stops.NOTHING)
-SWITCH_ON = ActionType("switch-on", "power on", Stops.NOTHING)
-TAKE_BACK = ActionType("take-back", "take it back", Stops.NOTHING)
-FORGET = ActionType("forget", "record the end of its outage", Stops.NOTHING)
+SKIP_FREE = ActionType("skip-free", "give up freeing its pods", Stops.NOTHING, permit=POWERING_ON)
+SWITCH_ON = ActionType("switch-on", "power on", Stops.NOTHING, permit=POWERING_ON)
+TAKE_BACK = ActionType("take-back", "return it to service", Stops.NOTHING, permit=POWERING_ON)
+FORGET = ActionType("forget", "record the end of its outage", Stops.NOTHING, permit=POWERING_ON)
 
 REQUEST_DEADLINE = 86400.0
 """Seconds after which a cut that is still held up is called off, because nobody expects it any more."""
