@@ -2,7 +2,7 @@
 
 import io
 import tarfile
-from dataclasses import dataclass, field
+from dataclasses import field
 
 import pytest
 
@@ -59,13 +59,12 @@ def test_other_operations_have_no_secrets():
 
 
 def test_a_hidden_field_must_say_what_to_mask():
-    @dataclass(frozen=True)
     class Login(ops.Op):
         password: str = field(repr=False)
 
     with pytest.raises(TypeError, match=r"Login.*password"):
         ops.operation(script="op_login", repeatable=True, secrets={}, unit="")(Login)
-    assert Login not in ops.DECLARATIONS
+    assert "Login" not in [kind.__name__ for kind in ops.DECLARATIONS]
 
 
 def test_a_value_that_is_no_word_names_its_operation():

@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from sealcluster.core.ops.declaration import Op, operation
 from sealcluster.core.ops.inputs import Inputs, Value, word
 
 
 @operation(script="op_move_host", repeatable=False, secrets={}, unit="kubelet")
-@dataclass(frozen=True, slots=True)
 class MoveHost(Op):
     """Replace the host's address in its static pods, kubeconfigs and kubelet, and restart them. Safe to repeat, also with another address."""
 
@@ -27,7 +24,6 @@ class MoveHost(Op):
 
 
 @operation(script="op_redirect_peers", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class RedirectPeers(Op):
     """Until the next boot, lead this host's connections to members of etcd from their former addresses to the new ones."""
 
@@ -41,9 +37,5 @@ class RedirectPeers(Op):
 
 
 @operation(script="op_restart_host_pods", repeatable=True, secrets={}, unit="containerd")
-@dataclass(frozen=True, slots=True)
 class RestartHostPods(Op):
     """Restart the pods in the host's network, except static ones. They learn the Node's address only when they start."""
-
-    def inputs(self) -> Inputs:
-        return Inputs()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 
 from sealcluster.core.kubeconfigs import COMPLETE_AWK, one_line
 from sealcluster.core.ops.declaration import Op, operation, private_keys, tokens_in
@@ -11,7 +11,6 @@ from sealcluster.core.ops.inputs import File, Inputs, checked_path
 
 
 @operation(script="op_generate_csrs", repeatable=True, secrets={"config": tokens_in, "authorities": private_keys}, unit="")
-@dataclass(frozen=True, slots=True)
 class GenerateCSRs(Op):
     """Write the CAs, and let kubeadm create leaf keys and certificate signing requests on the host. Existing keys are kept.
 
@@ -28,7 +27,6 @@ class GenerateCSRs(Op):
 
 
 @operation(script="op_install_certificates", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class InstallCertificates(Op):
     """Write signed leaf certificates next to their keys, and add them to the kubeconfigs, which already contain the keys."""
 
@@ -50,7 +48,6 @@ class InstallCertificates(Op):
 
 
 @operation(script="op_request_kubelet_certificates", repeatable=True, secrets={"config": tokens_in}, unit="")
-@dataclass(frozen=True, slots=True)
 class RequestKubeletCertificates(Op):
     """Create new keys for the host's kubelet, and print a signing request for each: ``client`` and ``server``."""
 
@@ -63,7 +60,6 @@ class RequestKubeletCertificates(Op):
 
 
 @operation(script="op_install_kubelet_certificates", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class InstallKubeletCertificates(Op):
     """Give the kubelet these certificates (PEM by name) for its new keys and the CA to trust, then restart it."""
 
@@ -79,7 +75,6 @@ class InstallKubeletCertificates(Op):
 
 
 @operation(script="op_trust_authorities", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class TrustAuthorities(Op):
     """Replace the CAs of a control-plane host and the one in its kubeconfigs, then restart its control plane."""
 

@@ -6,7 +6,7 @@ import base64
 from dataclasses import dataclass, field
 
 from sealcluster.core.ops.declaration import Op, operation, whole
-from sealcluster.core.ops.inputs import File, Inputs, Program, Value, checked_path, tar_of, word, words
+from sealcluster.core.ops.inputs import File, Inputs, Program, checked_path, tar_of, word, words
 
 PIECE = 1 << 20
 """Bytes of the pieces in which hosts exchange parts."""
@@ -18,7 +18,6 @@ _ACCEPT_MANIFESTS = (
 
 
 @operation(script="op_install_rootfs", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class InstallRootfs(Op):
     """Unpack parts (tar, gzip) from the store and write rendered files below `root`, except in `registry/`.
 
@@ -36,7 +35,6 @@ class InstallRootfs(Op):
 
 
 @operation(script="op_fetch_parts", repeatable=True, secrets={"password": whole}, unit="")
-@dataclass(frozen=True, slots=True)
 class FetchParts(Op):
     """Download parts by digest from a registry (`GET /v2/<repository>/blobs/sha256:<hex>`), verify and store them."""
 
@@ -74,7 +72,6 @@ class Pieces:
 
 
 @operation(script="op_offer_parts", repeatable=True, secrets={"token": whole}, unit="")
-@dataclass(frozen=True, slots=True)
 class OfferParts(Op):
     """Let other hosts of the cluster download the parts in the store, also those that are still being received. Ends by itself when nobody asks any more."""
 
@@ -92,7 +89,6 @@ class OfferParts(Op):
 
 
 @operation(script="op_exchange_parts", repeatable=True, secrets={"offer": lambda offer: [offer.token]}, unit="")
-@dataclass(frozen=True, slots=True)
 class ExchangeParts(Op):
     """Download parts from several other hosts, piece by piece, and offer them like `OfferParts`. Parts that no source has stay missing: no failure."""
 
@@ -112,7 +108,6 @@ class ExchangeParts(Op):
 
 
 @operation(script="op_commit_registry", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class CommitRegistry(Op):
     """Add blobs from the store and link files to the docker-distribution directory `root`.
 
@@ -156,7 +151,6 @@ class CommitRegistry(Op):
 
 
 @operation(script="op_keep_parts", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class KeepParts(Op):
     """Keep the descriptions and parts of images in the store, also after their use. Delete those of images that it kept before."""
 
@@ -173,7 +167,6 @@ class KeepParts(Op):
 
 
 @operation(script="op_replace_damaged", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class ReplaceDamaged(Op):
     """Delete these contents from the store if they are damaged. Good ones replace damaged blobs in the registry directory `root`."""
 
@@ -185,7 +178,6 @@ class ReplaceDamaged(Op):
 
 
 @operation(script="op_prune_registry", repeatable=True, secrets={}, unit="registry")
-@dataclass(frozen=True, slots=True)
 class PruneRegistry(Op):
     """Delete deliveries from the docker-distribution directory `root`, and restart the registry if there are any.
 
@@ -206,7 +198,6 @@ class PruneRegistry(Op):
 
 
 @operation(script="op_prepare_registry", repeatable=True, secrets={"htpasswd": lambda line: [line.partition(":")[2]]}, unit="")
-@dataclass(frozen=True, slots=True)
 class PrepareRegistry(Op):
     """Link the registry's data directory to `tree` and write the htpasswd file. Runs before the image's init-registry script."""
 
@@ -223,7 +214,6 @@ class PrepareRegistry(Op):
 
 
 @operation(script="op_pull_images", repeatable=True, secrets={}, unit="containerd")
-@dataclass(frozen=True, slots=True)
 class PullImages(Op):
     """Pull the container images of a role, several at a time: kubeadm's own list, filtered by `role`, and `images`."""
 
@@ -237,13 +227,8 @@ class PullImages(Op):
     optional: tuple[str, ...] = ()
     """More images that these layers belong to. Where one fails, kubelet pulls it when a pod needs it."""
 
-    def inputs(self) -> Inputs:
-        values: dict[str, Value] = {"root": self.root, "version": self.version, "role": self.role}
-        return Inputs({**values, "images": self.images, "layers": self.layers, "optional": self.optional})
-
 
 @operation(script="op_refresh_images", repeatable=True, secrets={}, unit="containerd")
-@dataclass(frozen=True, slots=True)
 class RefreshImages(Op):
     """Pull those of these container images again that the host has. Running containers stay as they are."""
 

@@ -1,24 +1,20 @@
 """How an operation on a host is declared.
 
     @operation(script="op_connect_kubelet", repeatable=True, secrets={}, unit="kubelet")
-    @dataclass(frozen=True, slots=True)
     class ConnectKubelet(Op):
         server: str
 
-        def inputs(self) -> Inputs:
-            return Inputs({"server": self.server})
-
-Nothing has a default. Journals on hosts record the step and the digest of a job, but not the name of its operation.
+The class becomes a frozen dataclass. No argument of `operation` has a default.
+Journals on hosts record the step and the digest of a job, but not the name of its operation.
 The script's header names its libraries and its inputs (see `host/scripts.py`).
 """
 
 from __future__ import annotations
 
 import re
-from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, fields
-from typing import Any, TypeVar
+from dataclasses import dataclass, field, fields
+from typing import Any, TypeVar, cast, dataclass_transform
 
 from sealcluster.core.ops.inputs import File, Inputs
 
@@ -29,12 +25,12 @@ SecretsOfFields = Mapping[str, Callable[[Any], Iterable[str]]]
 
 
 @dataclass(frozen=True, slots=True)
-class Op(ABC):
+class Op:
     """An operation on a host."""
 
-    @abstractmethod
     def inputs(self) -> Inputs:
-        """What the operation's script is given."""
+        """Return what the operation's script is given: by default, a variable for each field."""
+        return Inputs({each.name: getattr(self, each.name) for each in fields(self)})
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,11 +54,13 @@ DECLARATIONS: dict[type[Op], Declaration] = {}
 _Kind = TypeVar("_Kind", bound=type[Op])
 
 
+@dataclass_transform(frozen_default=True, field_specifiers=(field,))
 def operation(*, script: str, repeatable: bool, secrets: SecretsOfFields, unit: str | Callable[[Any], str]) -> Callable[[_Kind], _Kind]:
     """Declare an operation. `Declaration` explains the arguments."""
 
     def declare(kind: _Kind) -> _Kind:
-        hidden = {field.name for field in fields(kind) if not field.repr}
+        kind = cast("_Kind", dataclass(frozen=True, slots=True)(kind))
+        hidden = {each.name for each in fields(kind) if not each.repr}
         if forgotten := hidden - secrets.keys():
             raise TypeError(f"declaring {kind.__name__}: `secrets` must say what to mask in {sorted(forgotten)}")
         DECLARATIONS[kind] = Declaration(script, repeatable, secrets, unit)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 
 from sealcluster.core.kubeconfigs import one_line
 from sealcluster.core.ops.declaration import Op, operation, tokens_in
@@ -10,7 +10,6 @@ from sealcluster.core.ops.inputs import File, Inputs, Value, word
 
 
 @operation(script="op_etcd_member", repeatable=False, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class EtcdMember(Op):
     """Change the etcd membership from a healthy member: ``remove``, ``promote`` or ``update`` the member with this ID, or ``add`` a learner."""
 
@@ -20,12 +19,8 @@ class EtcdMember(Op):
     url: str = ""
     """For ``update``: its new peer URL."""
 
-    def inputs(self) -> Inputs:
-        return Inputs({"action": self.action, "member_id": self.member_id, "url": self.url})
-
 
 @operation(script="op_defragment_etcd", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class DefragmentEtcd(Op):
     """Shrink the database of the etcd member on this host to what it holds. The member answers nobody meanwhile."""
 
@@ -34,21 +29,13 @@ class DefragmentEtcd(Op):
     compact: int = 0
     """Revision before which all members first drop the history; 0: they keep it."""
 
-    def inputs(self) -> Inputs:
-        return Inputs({"used": self.used, "compact": self.compact})
-
 
 @operation(script="op_clear_space_alarm", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class ClearSpaceAlarm(Op):
     """Clear etcd's alarm NOSPACE, so that it accepts writes again. Fails if etcd has another alarm."""
 
-    def inputs(self) -> Inputs:
-        return Inputs()
-
 
 @operation(script="op_patch_etcd", repeatable=False, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class PatchEtcd(Op):
     """Restart the control plane of this host with another tag of etcd's image. Safe to repeat."""
 
@@ -61,7 +48,6 @@ class PatchEtcd(Op):
 
 
 @operation(script="op_raise_etcd_quota", repeatable=False, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class RaiseEtcdQuota(Op):
     """Restart the control plane of this host with another quota of etcd. It writes nothing to etcd, which is full. Safe to repeat."""
 
@@ -69,12 +55,8 @@ class RaiseEtcdQuota(Op):
     node: str
     """Name of the host's Node."""
 
-    def inputs(self) -> Inputs:
-        return Inputs({"quota": self.quota, "node": self.node})
-
 
 @operation(script="op_take_snapshot", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class TakeSnapshot(Op):
     """Take a snapshot of the etcd member on this host, prove it by restoring it on trial, then delete all but the newest `keep` and `spared`."""
 
@@ -91,7 +73,6 @@ class TakeSnapshot(Op):
 
 
 @operation(script="op_prepare_restore", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class PrepareRestore(Op):
     """Check that this host can take part in a restore. The host with the snapshot builds the new data. Nothing stops."""
 
@@ -110,40 +91,27 @@ class PrepareRestore(Op):
 
 
 @operation(script="op_resume_control_plane", repeatable=False, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class ResumeControlPlane(Op):
     """Undo `PrepareRestore` and `StopControlPlane`."""
 
-    def inputs(self) -> Inputs:
-        return Inputs()
-
 
 @operation(script="op_stop_control_plane", repeatable=False, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class StopControlPlane(Op):
     """Stop etcd and the static pods that use it, and keep their manifests aside for `RestoreSnapshot` or `StartEtcdMember`."""
 
     version: str = ""
     """Keep those aside with which the host ran this earlier Kubernetes version. Empty: those that run now."""
 
-    def inputs(self) -> Inputs:
-        return Inputs({"version": self.version})
-
 
 @operation(script="op_restore_snapshot", repeatable=False, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class RestoreSnapshot(Op):
     """Make a snapshot of this host a new etcd cluster with this host as its only member, then start the control plane."""
 
     revision: int
     """0: the data of this host's member instead of a snapshot."""
 
-    def inputs(self) -> Inputs:
-        return Inputs({"revision": self.revision})
-
 
 @operation(script="op_start_etcd_member", repeatable=False, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class StartEtcdMember(Op):
     """Start etcd without its old data as a new member of these, then the rest of the control plane."""
 
@@ -158,7 +126,6 @@ class StartEtcdMember(Op):
 
 
 @operation(script="op_refresh_configuration", repeatable=True, secrets={"config": tokens_in}, unit="")
-@dataclass(frozen=True, slots=True)
 class RefreshConfiguration(Op):
     """Write again what kubeadm keeps in the cluster, after a restore. Static pods and kubelets stay as they are."""
 

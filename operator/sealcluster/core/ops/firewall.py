@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from sealcluster.core.ops.declaration import Op, operation
 from sealcluster.core.ops.inputs import Inputs, word
 
 
 @operation(script="op_open_firewall", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class OpenFirewall(Op):
     """Make these our rules in firewalld and ufw, whichever is on: now, and after a reload or a reboot.
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 
 from sealcluster.core.image_content import CNI_PLUGINS, DriftedFile
 from sealcluster.core.ops.declaration import Op, operation, secret_values
@@ -39,7 +39,6 @@ WantedBy=multi-user.target
 
 
 @operation(script="op_claim", repeatable=False, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class Claim(Op):
     """Write the owner file and create the working directories. Refused if the host belongs to another cluster (exit code 77)."""
 
@@ -59,7 +58,6 @@ class Claim(Op):
 
 
 @operation(script="op_write_hosts", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class WriteHosts(Op):
     """Replace our marked block in /etc/hosts. Without entries, the block is removed.
 
@@ -80,7 +78,6 @@ class WriteHosts(Op):
 
 
 @operation(script="op_hold_address", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class HoldAddress(Op):
     """Run the service that gives this host the control plane's address while the host leads etcd. Without an address, the service is removed."""
 
@@ -99,7 +96,6 @@ class HoldAddress(Op):
 
 
 @operation(script="op_put_files", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class PutFiles(Op):
     """Write files and record them as managed, so that drift is detected by digest. Files in `remove` are deleted and no longer managed."""
 
@@ -113,13 +109,11 @@ class PutFiles(Op):
 
 
 @operation(script="op_write_registries", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class WriteRegistries(PutFiles):
     """Write and remove containerd's settings of registries. It refuses to replace a file that is not ours."""
 
 
 @operation(script="op_write_balancer", repeatable=True, secrets={}, unit="kubelet")
-@dataclass(frozen=True, slots=True)
 class WriteBalancer(Op):
     """Write the files of a worker's load balancer. A kubelet that is cut off from the API and does not end the former pod is restarted without it."""
 
@@ -135,7 +129,6 @@ class WriteBalancer(Op):
 
 
 @operation(script="op_run_script", repeatable=False, secrets={"env": secret_values}, unit=lambda op: op.unit)
-@dataclass(frozen=True, slots=True)
 class RunScript(Op):
     """Run an image's script as sealos does: ``cd <cwd>; export env; bash <text>``. Not idempotent, so the journal must record it."""
 
@@ -163,7 +156,6 @@ class RunScript(Op):
 
 
 @operation(script="op_guest", repeatable=False, secrets={"env": secret_values}, unit="")
-@dataclass(frozen=True, slots=True)
 class RunCommands(Op):
     """Unpack the parts of an image into `workdir` and run the image's commands in order. Stops at the first one that fails.
 
@@ -184,7 +176,6 @@ class RunCommands(Op):
 
 
 @operation(script="op_start_units", repeatable=True, secrets={}, unit=lambda op: op.units[-1] if op.units else "")
-@dataclass(frozen=True, slots=True)
 class StartUnits(Op):
     """Start stopped or failed systemd units, in this order."""
 
@@ -195,7 +186,6 @@ class StartUnits(Op):
 
 
 @operation(script="op_restore_image_files", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class RestoreImageFiles(Op):
     """Install missing files of a built-in image again. If all CNI plugins are gone, also restart the pods that install their own."""
 
@@ -208,7 +198,6 @@ class RestoreImageFiles(Op):
 
 
 @operation(script="op_repair_kernel", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class RepairKernel(Op):
     """Load modules and write settings of the running kernel."""
 
@@ -223,19 +212,14 @@ class RepairKernel(Op):
 
 
 @operation(script="op_reboot", repeatable=False, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class Reboot(Op):
     """Reboot the host a moment after this job has ended. Does nothing if the host has booted since it was observed."""
 
     boot_id: str
     """As observed."""
 
-    def inputs(self) -> Inputs:
-        return Inputs({"boot_id": self.boot_id})
-
 
 @operation(script="op_clean_host", repeatable=False, secrets={"env": secret_values}, unit="")
-@dataclass(frozen=True, slots=True)
 class CleanHost(Op):
     """Undo all changes: kubeadm reset, the image's clean scripts, links, rules, mounts, units and files. Journal and owner file go last."""
 
@@ -260,19 +244,14 @@ class CleanHost(Op):
 
 
 @operation(script="op_release_host", repeatable=False, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class ReleaseHost(Op):
     """Remove our own directory from an adopted host. The output lists what stays on a host that was reset."""
 
     reset: bool
     """Run `kubeadm reset` first."""
 
-    def inputs(self) -> Inputs:
-        return Inputs({"reset": self.reset})
-
 
 @operation(script="op_prepare_conversion", repeatable=True, secrets={"login": lambda login: [login]}, unit="")
-@dataclass(frozen=True, slots=True)
 class PrepareConversion(Op):
     """Connect a foreign host to the cluster's registry and to the control plane's name. No pod restarts."""
 

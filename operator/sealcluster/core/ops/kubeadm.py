@@ -30,7 +30,6 @@ class KubeletPatches:
 
 
 @operation(script="op_kubeadm_init", repeatable=False, secrets={"config": tokens_in}, unit="kubelet")
-@dataclass(frozen=True, slots=True)
 class KubeadmInit(Op):
     """Run ``kubeadm init`` with this configuration. Never repeated without `KubeadmReset`."""
 
@@ -66,7 +65,6 @@ class KubeadmInit(Op):
 
 
 @operation(script="op_kubeadm_join", repeatable=False, secrets={"config": tokens_in, "discovery": tokens_in}, unit="kubelet")
-@dataclass(frozen=True, slots=True)
 class KubeadmJoin(Op):
     """Run ``kubeadm join`` with this configuration. Never repeated without `KubeadmReset`."""
 
@@ -96,7 +94,6 @@ class KubeadmJoin(Op):
 
 
 @operation(script="op_kubeadm_upgrade", repeatable=False, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class KubeadmUpgrade(Op):
     """Run ``kubeadm upgrade`` with the kubeadm of the new root file system. Keeps certificates. Safe to repeat."""
 
@@ -122,7 +119,6 @@ class KubeadmUpgrade(Op):
 
 
 @operation(script="op_kubeadm_configure", repeatable=False, secrets={"config": tokens_in, "trial": tokens_in}, unit="")
-@dataclass(frozen=True, slots=True)
 class KubeadmConfigure(Op):
     """Apply changed kubeadm documents to a joined host: its static pods and its kubelet. Keeps certificates. Safe to repeat."""
 
@@ -153,16 +149,11 @@ class KubeadmConfigure(Op):
 
 
 @operation(script="op_kubeadm_reset", repeatable=False, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class KubeadmReset(Op):
     """Undo ``kubeadm init`` or ``kubeadm join``: run ``kubeadm reset -f``, then remove manifests, PKI, kubeconfigs and etcd data."""
 
-    def inputs(self) -> Inputs:
-        return Inputs()
-
 
 @operation(script="op_restart_pods", repeatable=True, secrets={}, unit="kubelet")
-@dataclass(frozen=True, slots=True)
 class RestartPods(Op):
     """Restart these containers of the control plane's static pods, and wait until they run again. Kubelet starts those that do not run."""
 
@@ -173,38 +164,25 @@ class RestartPods(Op):
 
 
 @operation(script="op_connect_kubelet", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class ConnectKubelet(Op):
     """Let the kubelet use this URL of the API, then restart it."""
 
     server: str
 
-    def inputs(self) -> Inputs:
-        return Inputs({"server": self.server})
-
 
 @operation(script="op_reconnect_clients", repeatable=True, secrets={}, unit="kubelet")
-@dataclass(frozen=True, slots=True)
 class ReconnectClients(Op):
     """Restart kubelet and kube-proxy if they are connected to the API server of another host, and not through this address."""
 
     api_address: str
 
-    def inputs(self) -> Inputs:
-        return Inputs({"api_address": self.api_address})
-
 
 @operation(script="op_leave_control_plane", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class LeaveControlPlane(Op):
     """Hand etcd's leadership over, and stop kubelet, the controllers and the API server so that no client notices. etcd goes on."""
 
-    def inputs(self) -> Inputs:
-        return Inputs()
-
 
 @operation(script="op_prepare_update", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class PrepareUpdate(Op):
     """Unpack parts where `InstallRootfs` or `KubeadmUpgrade` will look for them, and pull the container images that the host lacks."""
 
@@ -215,12 +193,8 @@ class PrepareUpdate(Op):
     images: tuple[str, ...] = ()
     """Container images besides those of kubeadm."""
 
-    def inputs(self) -> Inputs:
-        return Inputs({"directory": self.directory, "parts": self.parts, "version": self.version, "role": self.role, "images": self.images})
-
 
 @operation(script="op_ask_programs", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class AskPrograms(Op):
     """Run programs that `PrepareUpdate` has brought, with arguments that end them at once. `flag_check.read_answers` reads the output."""
 
@@ -237,7 +211,6 @@ class AskPrograms(Op):
 
 
 @operation(script="op_keep_manifests", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class KeepManifests(Op):
     """Copy manifests of static pods that run well, so that they can be restored. A file that has changed since is left out."""
 
@@ -249,7 +222,6 @@ class KeepManifests(Op):
 
 
 @operation(script="op_restore_manifests", repeatable=True, secrets={}, unit="")
-@dataclass(frozen=True, slots=True)
 class RestoreManifests(Op):
     """Restore these manifests of static pods if they are missing, as they were when their pods last ran well."""
 

@@ -59,7 +59,6 @@ class SnapshotSchedule:
 
 
 @operation(script="op_set_safeguards", repeatable=True, secrets={"records": lambda _records: ()}, unit="")
-@dataclass(frozen=True, slots=True)
 class SetSafeguards(Op):
     """Keep a copy of the cluster's records on the host, and run the timer that takes snapshots of etcd. What is not given is removed."""
 
