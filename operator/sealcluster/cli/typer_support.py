@@ -12,18 +12,25 @@ import typer.core
 from typer.exceptions import TyperException
 
 from sealcluster.cli import habits
+from sealcluster.cli.context import Context, make_context
 from sealcluster.cli.errors import print_message
+from sealcluster.cli.options import CommonOptions
 
 
 def flatten_options(function: Callable[..., None]) -> Callable[..., None]:
     """Returns a command for typer, in which each parameter that is a dataclass is replaced by its fields.
 
     The function's own options come first in the help text, shared ones after them.
+    The parameter `context` stands for `CommonOptions`, and gets the `Context` that is made from them.
     """
     hints = get_type_hints(function, include_extras=True)
     own: list[inspect.Parameter] = []
     shared: list[inspect.Parameter] = []
     groups: dict[str, Any] = {}
+    has_context = hints.get("context") is Context
+    if has_context:
+        hints["context"] = CommonOptions
+        own.append(inspect.Parameter("ctx", inspect.Parameter.KEYWORD_ONLY, annotation=typer.Context))
     for name, parameter in inspect.signature(function).parameters.items():
         kind = hints[name]
         if isinstance(kind, type) and is_dataclass(kind):
@@ -35,9 +42,12 @@ def flatten_options(function: Callable[..., None]) -> Callable[..., None]:
     parameters = [*own, *shared]
 
     def command(**values: Any) -> None:
+        grouped = {}
         for name, kind in groups.items():
-            values[name] = kind(**{field.name: values.pop(field.name) for field in fields(kind)})
-        function(**values)
+            grouped[name] = kind(**{field.name: values.pop(field.name) for field in fields(kind)})
+        if has_context:
+            grouped["context"] = make_context(values.pop("ctx"), grouped["context"])
+        function(**values, **grouped)
 
     command.__name__, command.__doc__, command.__module__ = function.__name__, function.__doc__, function.__module__
     command.__annotations__ = {p.name: p.annotation for p in parameters}

@@ -10,7 +10,7 @@ import typer
 
 from sealcluster.api import Host, SealCluster
 from sealcluster.cli import errors
-from sealcluster.cli.context import Context, emit, make_context
+from sealcluster.cli.context import Context, emit
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.run_command import MAX_PARALLEL
 from sealcluster.cli.hosts.targets import target_resolver
@@ -18,7 +18,7 @@ from sealcluster.cli.input.build_spec import build
 from sealcluster.cli.input.manifests import validated
 from sealcluster.cli.input.request import Request, with_credentials
 from sealcluster.cli.input.ssh_keys import refer_to_keys
-from sealcluster.cli.options import ClusterOptions, CommonOptions, Format, LoginOptions, OutputOptions
+from sealcluster.cli.options import ClusterOptions, Format, LoginOptions, OutputOptions
 from sealcluster.cli.output import differences, preflight_table
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import SealError, TerminalError
@@ -28,10 +28,9 @@ from sealcluster.rules.adoption.foreign_cluster import ForeignCluster
 
 
 def adopt(
-    ctx: typer.Context,
     login: LoginOptions,
     output: OutputOptions,
-    common: CommonOptions,
+    context: Context,
     master: Annotated[
         str, typer.Option("--master", "--masters", metavar="ADDRESS", help="One control-plane host: IP or NAME, also with :PORT.")
     ],
@@ -50,7 +49,6 @@ def adopt(
 
     Example: sealcluster adopt --master 10.0.0.11 > cluster.yaml
     """
-    context = make_context(ctx, common)
     options = ClusterOptions([], [master], name=name, user=user, port=port, bastion=bastion, strict_host_keys=strict_host_keys)
     document = build(options, None)
     spec = document["spec"] = {
@@ -61,7 +59,7 @@ def adopt(
     }
     reach = deepcopy(document)  # the printed manifest must not refer to Secrets that nobody has stored
     keys = refer_to_keys(reach["spec"], options, login, new=True)
-    request = with_credentials(Records(common.root, name), Request(validated(reach), login=login, keys=keys))
+    request = with_credentials(Records(context.common.root, name), Request(validated(reach), login=login, keys=keys))
     with context.spinner("looking at the cluster"):
         cluster = context.environment.run(_look(context, request))
     checks = cluster.checks()

@@ -7,14 +7,13 @@ from typing import Annotated
 import typer
 
 from sealcluster.cli.commands.plan import plan
-from sealcluster.cli.context import make_context
+from sealcluster.cli.context import Context
 from sealcluster.cli.input.manifests import read_manifests
 from sealcluster.cli.input.removals import confirm_removals
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.managers.choice import recorded_manager
 from sealcluster.cli.options import (
     AcknowledgeData,
-    CommonOptions,
     LoginOptions,
     ManagementOptions,
     OutputOptions,
@@ -28,14 +27,13 @@ from sealcluster.cli.options import (
 
 
 def apply(
-    ctx: typer.Context,
     file: RequiredManifestFile,
     login: LoginOptions,
     registries: RegistryOptions,
     wait: WaitOptions,
     management: ManagementOptions,
     output: OutputOptions,
-    common: CommonOptions,
+    context: Context,
     yes: Annotated[bool, typer.Option("-y", "--yes", help="Approve the removal of hosts without a question.")] = False,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Change nothing and show the plan, as `plan -f` does.")] = False,
     acknowledge_data: AcknowledgeData = None,
@@ -47,13 +45,13 @@ def apply(
     """
     if dry_run:
         warn_of_options("--dry-run changes nothing", {**given_options(wait), "--acknowledge-data": acknowledge_data})
-        plan(ctx, login, registries, management, output, common, file=file)
+        plan(login, registries, management, output, context, file=file)
         return
     refuse_options(
         "an operator's SealCluster is changed with kubectl or in Git", given_options(management), "run `kubectl apply`, or add --dry-run"
     )
     manifests = read_manifests(file)
-    manager = recorded_manager(make_context(ctx, common), manifests.cluster.name)
+    manager = recorded_manager(context, manifests.cluster.name)
     cluster = confirm_removals(manifests.cluster, manager.records.applied_if_readable(), manager.state(), wait.lost_hosts, yes=yes)
     request = Request(cluster, manifests.referenced, login, registries)
     manager.apply("apply", request, wait, output.format, data=acknowledge_data or ())

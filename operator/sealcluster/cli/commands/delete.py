@@ -7,14 +7,13 @@ from typing import Annotated
 import typer
 
 from sealcluster.api import DeletionPolicy, SealCluster
-from sealcluster.cli.context import make_context
+from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.managers.choice import recorded_manager
 from sealcluster.cli.options import (
     ClusterArgument,
-    CommonOptions,
     LoginOptions,
     RegistryOptions,
     WaitOptions,
@@ -30,11 +29,10 @@ from sealcluster.rules.handover import warning_of_retain
 
 
 def delete(
-    ctx: typer.Context,
     login: LoginOptions,
     registries: RegistryOptions,
     wait: WaitOptions,
-    common: CommonOptions,
+    context: Context,
     cluster: ClusterArgument = None,
     reset: Annotated[
         bool | None, typer.Option("--reset/--retain", help="Clean the hosts, or leave the cluster running (default: spec.deletionPolicy).")
@@ -48,7 +46,6 @@ def delete(
 
     --retain leaves the cluster running and keeps its state record and CAs. To manage the cluster again, apply its manifest.
     """
-    context = make_context(ctx, common)
     manager = recorded_manager(context, cluster)
     records, applied = manager.records, manager.cluster()
     manager.require_control("deleting", f"sealcluster delete {records.name} {'--retain' if reset is False else '--reset'}")

@@ -8,11 +8,9 @@ import subprocess
 from dataclasses import replace
 from pathlib import Path
 
-import typer
-
 from sealcluster.api import InvalidSealCluster, SealCluster
 from sealcluster.api.conditions import Reason
-from sealcluster.cli.context import Context, make_context, show
+from sealcluster.cli.context import Context, show
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import answer
 from sealcluster.cli.input.manifests import read_manifests
@@ -20,7 +18,7 @@ from sealcluster.cli.input.removals import confirm_removals, with_removal_approv
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.inspect import observe
 from sealcluster.cli.managers.choice import recorded_manager
-from sealcluster.cli.options import ClusterArgument, CommonOptions, Format, WaitOptions
+from sealcluster.cli.options import ClusterArgument, Format, WaitOptions
 from sealcluster.cli.output import plan_table
 from sealcluster.cli.reconcile import generation, previewed, validate_request
 from sealcluster.cli.session import acknowledge, annotated
@@ -31,12 +29,11 @@ from sealcluster.core.errors import SealError, TerminalError, invalid_spec
 _HEADER = "# Save and close to see the plan; nothing is changed before you agree. To discard your edits, empty the file.\n"
 
 
-def edit(ctx: typer.Context, wait: WaitOptions, common: CommonOptions, cluster: ClusterArgument = None) -> None:
+def edit(wait: WaitOptions, context: Context, cluster: ClusterArgument = None) -> None:
     """Open the manifest in $VISUAL or $EDITOR, show the plan, and apply it if you agree.
 
     Until your text is applied, it is kept in the state directory, and the next `edit` opens it again.
     """
-    context = make_context(ctx, common)
     manager = recorded_manager(context, cluster)
     records, applied = manager.records, manager.cluster()
     manager.require_changeable("changing")

@@ -9,22 +9,21 @@ import typer
 
 from sealcluster.api.roles import ROLE_NAMES
 from sealcluster.cli import errors
-from sealcluster.cli.context import make_context
+from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.run_command import PrefixedOutput, Result, run_on_hosts
 from sealcluster.cli.hosts.targets import select_hosts
 from sealcluster.cli.input.parsers import parse_duration
 from sealcluster.cli.managers.choice import manager_of, recorded_manager
-from sealcluster.cli.options import ClusterOption, CommonOptions, ManagementOptions
+from sealcluster.cli.options import ClusterOption, ManagementOptions
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import invalid_spec
 from sealcluster.core.ports import Management
 
 
 def exec_(
-    ctx: typer.Context,
     management: ManagementOptions,
-    common: CommonOptions,
+    context: Context,
     words: Annotated[list[str], typer.Argument(metavar="-- COMMAND", help="Command with its arguments, or one quoted shell text.")],
     cluster: ClusterOption = None,
     roles: Annotated[
@@ -49,7 +48,6 @@ def exec_(
     Example: sealcluster exec -r control-plane -- 'crictl ps | grep etcd'
     """
     seconds = parse_duration(timeout, "--timeout")
-    context = make_context(ctx, common)
     # Unlike other commands, it uses a management cluster only if an option says so: it runs anything as root.
     manager = manager_of(context, management, cluster) if management.given else recorded_manager(context, cluster)
     applied = manager.cluster()
@@ -64,7 +62,7 @@ def exec_(
     output = PrefixedOutput(selected)
 
     async def work(records: Management) -> list[Result]:
-        async with context.environment.connect(common.root, Settings()) as connections:
+        async with context.environment.connect(context.common.root, Settings()) as connections:
             return await run_on_hosts(connections, applied, records, selected, text, seconds, output.line)
 
     failed = [result for result in manager.with_records(work) if result.exit_code != 0]

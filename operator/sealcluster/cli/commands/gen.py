@@ -2,21 +2,18 @@
 
 from __future__ import annotations
 
-import typer
-
-from sealcluster.cli.context import emit, make_context
+from sealcluster.cli.context import Context, emit
 from sealcluster.cli.input.corrections import draft
 from sealcluster.cli.input.manifests import validated
 from sealcluster.cli.input.own_operator import pass_settings
 from sealcluster.cli.input.registries import settings_for
 from sealcluster.cli.input.request import refuse_wrong_types
 from sealcluster.cli.input.versions import has_only_bundles, leaves_version_open
-from sealcluster.cli.options import ClusterOptions, CommonOptions, Format, OutputOptions, RegistryOptions, given_options, refuse_options
+from sealcluster.cli.options import ClusterOptions, Format, OutputOptions, RegistryOptions, given_options, refuse_options
 
 
-def gen(ctx: typer.Context, options: ClusterOptions, registries: RegistryOptions, output: OutputOptions, common: CommonOptions) -> None:
+def gen(options: ClusterOptions, registries: RegistryOptions, output: OutputOptions, context: Context) -> None:
     """Print the SealCluster manifest that `run` would apply. Contacts no host and stores nothing."""
-    context = make_context(ctx, common)
     asks_bundles = bool(options.add_ons or options.network) and has_only_bundles(settings_for(None, registries))
     if not options.self_managed and not leaves_version_open(options) and not asks_bundles:
         refuse_options("no version is looked up", given_options(registries), "pass it to the command that applies the manifest")

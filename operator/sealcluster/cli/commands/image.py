@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from sealcluster.cli.context import make_context
+from sealcluster.cli.context import Context
 from sealcluster.cli.input.pod_network import Network
-from sealcluster.cli.options import AddOnsOption, CommonOptions, OutputOptions, RegistryOptions
+from sealcluster.cli.options import AddOnsOption, OutputOptions, RegistryOptions
 from sealcluster.cli.typer_support import Command, flatten_options
 
 if TYPE_CHECKING:
@@ -39,23 +39,20 @@ class ImageOptions:
     ] = None
 
 
-def _work(
-    ctx: typer.Context, options: ImageOptions, registries: RegistryOptions, output: OutputOptions, common: CommonOptions
-) -> ImageWork:
+def _work(options: ImageOptions, registries: RegistryOptions, output: OutputOptions, context: Context) -> ImageWork:
     from sealcluster.cli.image_work import ImageWork  # noqa: PLC0415 - slow to load; other commands do not need it
     from sealcluster.cli.input.registry_logins import WorkstationLogins  # noqa: PLC0415 - as above
 
     architectures, logins = [str(arch) for arch in dict.fromkeys(options.arch or ())], WorkstationLogins(options.auth_file)
-    return ImageWork(make_context(ctx, common), registries, output.format, architectures, options.recipe or 0, logins)
+    return ImageWork(context, registries, output.format, architectures, options.recipe or 0, logins)
 
 
 def build(
-    ctx: typer.Context,
     source: Annotated[str, typer.Argument(metavar="SOURCE", help="A built-in name such as kubernetes:vX.Y.Z, or a directory.")],
     options: ImageOptions,
     registries: RegistryOptions,
     output: OutputOptions,
-    common: CommonOptions,
+    context: Context,
     file: Annotated[Path | None, typer.Option(metavar="FILE", dir_okay=False, help="Archive to write (default: SOURCE.tar).")] = None,
     tag: Annotated[str | None, typer.Option(metavar="NAME", help="Name of a directory's image in the archive.")] = None,
 ) -> None:
@@ -63,16 +60,15 @@ def build(
 
     A directory has manifests in manifests/ and Helm charts in charts/. Their container images are packed too.
     """
-    _work(ctx, options, registries, output, common).build(source, file, tag)
+    _work(options, registries, output, context).build(source, file, tag)
 
 
 def bundle(
-    ctx: typer.Context,
     file: Annotated[Path, typer.Option(metavar="FILE", dir_okay=False, help="Archive to write. Its name ends in .tar.")],
     options: ImageOptions,
     registries: RegistryOptions,
     output: OutputOptions,
-    common: CommonOptions,
+    context: Context,
     images: Annotated[
         list[str] | None, typer.Argument(metavar="IMAGE", help="Cluster images as for `run`, the root file system first.")
     ] = None,
@@ -92,62 +88,58 @@ def bundle(
 
     At a site without internet, pass the archive to --mirror. The references in the cluster's spec stay the same.
     """
-    _work(ctx, options, registries, output, common).bundle(images or (), manifest, file, upgrade_from, network, add_ons or ())
+    _work(options, registries, output, context).bundle(images or (), manifest, file, upgrade_from, network, add_ons or ())
 
 
 def inspect(
-    ctx: typer.Context,
     image: Annotated[str, typer.Argument(metavar="IMAGE", help="A built-in name, a reference or a file.")],
     options: ImageOptions,
     registries: RegistryOptions,
     output: OutputOptions,
-    common: CommonOptions,
+    context: Context,
 ) -> None:
     """Show what a cluster image contains and what it was built from. Pulls or builds it if the store lacks it."""
-    _work(ctx, options, registries, output, common).inspect(image)
+    _work(options, registries, output, context).inspect(image)
 
 
 def push(
-    ctx: typer.Context,
     image: Annotated[str, typer.Argument(metavar="IMAGE", help="A built-in name, a reference or an OCI archive.")],
     target: Annotated[str, typer.Argument(metavar="TARGET", help="REGISTRY/REPOSITORY:TAG.")],
     options: ImageOptions,
     registries: RegistryOptions,
     output: OutputOptions,
-    common: CommonOptions,
+    context: Context,
 ) -> None:
     """Push a cluster image to a registry: all architectures of an archive, else by default amd64. Its digest stays the same."""
-    _work(ctx, options, registries, output, common).push(image, target)
+    _work(options, registries, output, context).push(image, target)
 
 
 def push_operator(
-    ctx: typer.Context,
     registry: Annotated[str, typer.Argument(metavar="REGISTRY", help="HOST[:PORT][/PATH], below which both get a repository.")],
     options: ImageOptions,
     registries: RegistryOptions,
     output: OutputOptions,
-    common: CommonOptions,
+    context: Context,
 ) -> None:
     """Push the operator's container image, by default for both architectures, and its Helm chart. Print the `helm install` command.
 
     The image is assembled from this installation of SealCluster, or taken from a bundle in --mirror.
     """
-    _work(ctx, options, registries, output, common).push_operator(registry)
+    _work(options, registries, output, context).push_operator(registry)
 
 
 def check(
-    ctx: typer.Context,
     options: ImageOptions,
     registries: RegistryOptions,
     output: OutputOptions,
-    common: CommonOptions,
+    context: Context,
     images: Annotated[
         list[str] | None,
         typer.Argument(metavar="IMAGE", help="Built-in names (default: all, in the versions that `run` would install)."),
     ] = None,
 ) -> None:
     """Check that every source of the built-in images answers, by default for both architectures. Downloads no large file."""
-    _work(ctx, options, registries, output, common).check(images or [])
+    _work(options, registries, output, context).check(images or [])
 
 
 group = typer.Typer(no_args_is_help=True, rich_markup_mode=None)

@@ -6,16 +6,15 @@ from typing import Annotated
 
 import typer
 
-from sealcluster.cli.context import make_context
+from sealcluster.cli.context import Context
 from sealcluster.cli.managers.choice import manager_of
-from sealcluster.cli.options import ClusterArgument, CommonOptions, ManagementOptions
+from sealcluster.cli.options import ClusterArgument, ManagementOptions
 from sealcluster.cli.personal_kubeconfig import DEFAULT_VALIDITY, issue, requested_login
 
 
 def kubeconfig(
-    ctx: typer.Context,
     management: ManagementOptions,
-    common: CommonOptions,
+    context: Context,
     cluster: ClusterArgument = None,
     user: Annotated[str | None, typer.Option(metavar="NAME", help="Issue a kubeconfig for this person instead.")] = None,
     group: Annotated[list[str] | None, typer.Option(metavar="NAME", help="Group of that person. Repeatable.")] = None,
@@ -25,7 +24,6 @@ def kubeconfig(
 
     A person has only the rights that role bindings give to the user and the groups. The kubeconfig cannot be revoked.
     """
-    context = make_context(ctx, common)
     login = requested_login(user, group or (), valid)
     manager = manager_of(context, management, cluster)
     text = manager.kubeconfig()

@@ -7,11 +7,11 @@ from typing import Annotated, Any, NamedTuple
 import typer
 
 from sealcluster.api import ConditionType
-from sealcluster.cli.context import Context, emit, make_context, show
+from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.environment import selected_namespace
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.managers.choice import recorded_manager, uses_management_cluster
-from sealcluster.cli.options import CommonOptions, Format, ManagementOptions, OutputOptions
+from sealcluster.cli.options import Format, ManagementOptions, OutputOptions
 from sealcluster.cli.output.columns import table
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.cli.state.records import cluster_names
@@ -31,15 +31,9 @@ class _Row(NamedTuple):
     note: str = ""
 
 
-def list_(
-    ctx: typer.Context,
-    management: ManagementOptions,
-    output: OutputOptions,
-    common: CommonOptions,
-    all_namespaces: AllNamespaces = False,
-) -> None:
+def list_(management: ManagementOptions, output: OutputOptions, context: Context, all_namespaces: AllNamespaces = False) -> None:
     """List the clusters of the state directory or of a management cluster, as last seen, and say if no operator holds one."""
-    list_clusters(make_context(ctx, common), management, output.format, all_namespaces=all_namespaces)
+    list_clusters(context, management, output.format, all_namespaces=all_namespaces)
 
 
 def list_clusters(context: Context, management: ManagementOptions, output: Format, *, all_namespaces: bool) -> None:

@@ -6,18 +6,17 @@ from typing import Annotated
 
 import typer
 
-from sealcluster.cli.context import emit, make_context, show
+from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.hosts.targets import select_hosts
 from sealcluster.cli.managers.choice import manager_of
-from sealcluster.cli.options import ClusterOption, CommonOptions, Format, ManagementOptions, OutputOptions, warn_of_options
+from sealcluster.cli.options import ClusterOption, Format, ManagementOptions, OutputOptions, warn_of_options
 from sealcluster.cli.output import failure_details
 
 
 def logs(
-    ctx: typer.Context,
     management: ManagementOptions,
     output: OutputOptions,
-    common: CommonOptions,
+    context: Context,
     host: Annotated[
         str | None, typer.Argument(metavar="HOST", help="Only this host. With local records, also shows the logs of its newest jobs.")
     ] = None,
@@ -39,7 +38,7 @@ def logs(
         warn_of_options("--output prints only the failed steps", {"--follow": follow, **of_jobs})
     elif follow or not host:
         warn_of_options("it selects among the newest jobs of one host", of_jobs, "name the host, and leave out --follow")
-    manager = manager_of(make_context(ctx, common), management, cluster)
+    manager = manager_of(context, management, cluster)
     entries = manager.evidence()
     if host and not failure_details.of_host(entries, host):  # one that has left the spec may still have failed steps
         host = str(select_hosts(manager.cluster(), hosts=host)[0].name)

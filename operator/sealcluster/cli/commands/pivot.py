@@ -6,15 +6,14 @@ from typing import Annotated
 
 import typer
 
-from sealcluster.cli.context import make_context
-from sealcluster.cli.options import ClusterArgument, CommonOptions, ManagementOptions
+from sealcluster.cli.context import Context
+from sealcluster.cli.options import ClusterArgument, ManagementOptions
 from sealcluster.cli.state import cluster_lock
 
 
 def pivot(
-    ctx: typer.Context,
     management: ManagementOptions,
-    common: CommonOptions,
+    context: Context,
     cluster: ClusterArgument = None,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Show what would be written, but write nothing.")] = False,
 ) -> None:
@@ -24,7 +23,6 @@ def pivot(
     """
     from sealcluster.cli.management_plane.pivot import hand_over  # noqa: PLC0415 - the client is slow to load; most commands need none
 
-    context = make_context(ctx, common)
     records = context.records(cluster)
     applied = records.require_applied()
     with cluster_lock.hold(records.directory, "pivot"):

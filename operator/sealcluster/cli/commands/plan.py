@@ -5,11 +5,10 @@ from __future__ import annotations
 import typer
 
 from sealcluster.cli import errors
-from sealcluster.cli.context import emit, make_context, show
+from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.managers.choice import manager_and_request
 from sealcluster.cli.options import (
     ClusterArgument,
-    CommonOptions,
     ExitCodeOption,
     Format,
     LoginOptions,
@@ -21,12 +20,11 @@ from sealcluster.cli.options import (
 
 
 def plan(
-    ctx: typer.Context,
     login: LoginOptions,
     registries: RegistryOptions,
     management: ManagementOptions,
     output: OutputOptions,
-    common: CommonOptions,
+    context: Context,
     cluster: ClusterArgument = None,
     file: ManifestFile = None,
     exit_code: ExitCodeOption = False,
@@ -36,7 +34,7 @@ def plan(
     With -f, shows what `apply` of that manifest would do, else the remaining steps of an existing cluster.
     For a cluster of an outside operator, -f observes from this workstation, with the Secrets in the management cluster.
     """
-    manager, request = manager_and_request(make_context(ctx, common), management, cluster, file, (login, registries))
+    manager, request = manager_and_request(context, management, cluster, file, (login, registries))
     found = manager.plan(request, login, registries)
     if output.format is Format.TEXT:
         show(found.lines)

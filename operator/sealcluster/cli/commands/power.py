@@ -12,12 +12,12 @@ import typer
 
 from sealcluster.api import POWER_ANNOTATION, Host
 from sealcluster.cli import errors
-from sealcluster.cli.context import Context, emit, make_context, show
+from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.hosts.targets import select_hosts
 from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.managers.base import Manager, Wish
 from sealcluster.cli.managers.choice import manager_of
-from sealcluster.cli.options import ClusterOption, CommonOptions, Format, ManagementOptions, OutputOptions, WaitOptions
+from sealcluster.cli.options import ClusterOption, Format, ManagementOptions, OutputOptions, WaitOptions
 from sealcluster.cli.output.columns import table
 from sealcluster.cli.session import desired_of
 from sealcluster.cli.state.settings import Settings
@@ -48,10 +48,9 @@ class Reading:
 
 
 def status(
-    ctx: typer.Context,
     management: ManagementOptions,
     output: OutputOptions,
-    common: CommonOptions,
+    context: Context,
     hosts: Annotated[list[str] | None, typer.Argument(metavar="[HOST]...", help="Default: all hosts with a BMC.")] = None,
     cluster: ClusterOption = None,
 ) -> None:
@@ -59,7 +58,6 @@ def status(
 
     Exits with code 1 if a BMC does not answer, or has not passed the check that it belongs to its host.
     """
-    context = make_context(ctx, common)
     manager = manager_of(context, management, cluster)
     selected = select_hosts(manager.cluster(), hosts=",".join(hosts or ()))
     with_bmc = [host for host in selected if host.bmc is not None]
@@ -115,52 +113,32 @@ def _ask(manager: Manager, verb: Cause, hosts: list[str], wait: WaitOptions, eff
     manager.request(Wish(f"power {verb}", {POWER_ANNOTATION: value}, what + " {}"), wait)
 
 
-def on(
-    ctx: typer.Context,
-    host: HostArgument,
-    wait: WaitOptions,
-    management: ManagementOptions,
-    common: CommonOptions,
-    cluster: ClusterOption = None,
-) -> None:
+def on(host: HostArgument, wait: WaitOptions, management: ManagementOptions, context: Context, cluster: ClusterOption = None) -> None:
     """Power a host on through its BMC, and return it to service."""
-    _ask(manager_of(make_context(ctx, common), management, cluster), Cause.ON, [host], wait)
+    _ask(manager_of(context, management, cluster), Cause.ON, [host], wait)
 
 
 def off(
-    ctx: typer.Context,
-    host: HostArgument,
-    wait: WaitOptions,
-    management: ManagementOptions,
-    common: CommonOptions,
-    cluster: ClusterOption = None,
-    yes: Yes = False,
+    host: HostArgument, wait: WaitOptions, management: ManagementOptions, context: Context, cluster: ClusterOption = None, yes: Yes = False
 ) -> None:
     """Power a host off. A working host is drained first. A dead host is fenced: its pods fail over once it is off."""
     effect = "its power is cut without a shutdown, and stays off"
-    _ask(manager_of(make_context(ctx, common), management, cluster), Cause.OFF, [host], wait, effect, yes=yes)
+    _ask(manager_of(context, management, cluster), Cause.OFF, [host], wait, effect, yes=yes)
 
 
 def cycle(
-    ctx: typer.Context,
-    host: HostArgument,
-    wait: WaitOptions,
-    management: ManagementOptions,
-    common: CommonOptions,
-    cluster: ClusterOption = None,
-    yes: Yes = False,
+    host: HostArgument, wait: WaitOptions, management: ManagementOptions, context: Context, cluster: ClusterOption = None, yes: Yes = False
 ) -> None:
     """Power a host off as `off` does, then power it on and return it to service."""
     effect = "its power is cut without a shutdown"
-    _ask(manager_of(make_context(ctx, common), management, cluster), Cause.CYCLE, [host], wait, effect, yes=yes)
+    _ask(manager_of(context, management, cluster), Cause.CYCLE, [host], wait, effect, yes=yes)
 
 
 def is_off(
-    ctx: typer.Context,
     hosts: Annotated[list[str], typer.Argument(metavar="HOST...", help="Names or addresses of the hosts.")],
     wait: WaitOptions,
     management: ManagementOptions,
-    common: CommonOptions,
+    context: Context,
     cluster: ClusterOption = None,
     yes: Yes = False,
 ) -> None:
@@ -169,7 +147,7 @@ def is_off(
     The hosts stay in the cluster, and return by themselves when they boot.
     """
     effect = "if a host only lacks its network, two pods may write to the same volume"
-    _ask(manager_of(make_context(ctx, common), management, cluster), Cause.IS_OFF, hosts, wait, effect, yes=yes)
+    _ask(manager_of(context, management, cluster), Cause.IS_OFF, hosts, wait, effect, yes=yes)
 
 
 _SUMMARIES: dict[Callable[..., None], str] = {

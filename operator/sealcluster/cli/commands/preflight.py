@@ -8,12 +8,11 @@ from typing import Annotated
 import typer
 
 from sealcluster.cli import errors
-from sealcluster.cli.context import emit, make_context, show
+from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.managers.choice import manager_and_request
 from sealcluster.cli.options import (
     ClusterArgument,
-    CommonOptions,
     Format,
     LoginOptions,
     ManagementOptions,
@@ -26,12 +25,11 @@ from sealcluster.status.conditions import moment
 
 
 def preflight(
-    ctx: typer.Context,
     login: LoginOptions,
     registries: RegistryOptions,
     management: ManagementOptions,
     output: OutputOptions,
-    common: CommonOptions,
+    context: Context,
     cluster: ClusterArgument = None,
     file: ManifestFile = None,
     html: Annotated[
@@ -42,7 +40,7 @@ def preflight(
 
     For a cluster of an outside operator and without -f, shows the operator's last report and connects to no host.
     """
-    manager, request = manager_and_request(make_context(ctx, common), management, cluster, file, (login, registries))
+    manager, request = manager_and_request(context, management, cluster, file, (login, registries))
     name, (results, time, omitted) = manager.name, manager.preflight(request, login, registries)
     if html is not None:
         from sealcluster.ui import preflight_page  # noqa: PLC0415 - jinja2 is slow to load

@@ -7,16 +7,15 @@ from typing import Annotated
 
 import typer
 
-from sealcluster.cli.context import make_context
+from sealcluster.cli.context import Context
 from sealcluster.cli.hosts.api_proxy import serve
 from sealcluster.cli.managers.choice import manager_of
-from sealcluster.cli.options import ClusterArgument, CommonOptions, ManagementOptions
+from sealcluster.cli.options import ClusterArgument, ManagementOptions
 
 
 def proxy(
-    ctx: typer.Context,
     management: ManagementOptions,
-    common: CommonOptions,
+    context: Context,
     cluster: ClusterArgument = None,
     port: Annotated[
         int, typer.Option(metavar="PORT", show_default=False, help="Port on 127.0.0.1 (default: a free one).", min=0, max=65535)
@@ -26,7 +25,6 @@ def proxy(
 
     The proxy listens on 127.0.0.1 and only passes TLS on, so it is of no use to somebody without credentials for the cluster.
     """
-    context = make_context(ctx, common)
     manager = manager_of(context, management, cluster)
     applied = manager.cluster()
     with suppress(KeyboardInterrupt):  # the normal end

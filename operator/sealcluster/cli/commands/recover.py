@@ -8,20 +8,19 @@ from typing import Annotated
 import typer
 
 from sealcluster.api import parse
-from sealcluster.cli.context import Context, make_context
+from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.input.manifests import usable
-from sealcluster.cli.options import ClusterOptions, CommonOptions, LoginOptions, ManagementOptions, RegistryOptions, WaitOptions
+from sealcluster.cli.options import ClusterOptions, LoginOptions, ManagementOptions, RegistryOptions, WaitOptions
 from sealcluster.core.errors import invalid_spec
 from sealcluster.engine.lost_records import refusal
 from sealcluster.status.conditions import moment, timestamp
 
 
 def recover(
-    ctx: typer.Context,
     management: ManagementOptions,
-    common: CommonOptions,
+    context: Context,
     login: LoginOptions,
     registries: RegistryOptions,
     wait: WaitOptions,
@@ -73,7 +72,6 @@ def recover(
     to a management cluster. For s3://…, set AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. If the store has
     a private CA, set SSL_CERT_FILE too.
     """
-    context = make_context(ctx, common)
     if from_host is not None:
         from sealcluster.cli.host_recovery import recover_from_host  # noqa: PLC0415 - it loads the recipes, which a backup does without
 

@@ -8,12 +8,12 @@ import typer
 
 from sealcluster.api import RESTORE_ANNOTATION, Role, SealClusterStatus
 from sealcluster.api.conditions import Reason
-from sealcluster.cli.context import make_context
+from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.managers.base import Look, Manager, Wish
 from sealcluster.cli.managers.choice import manager_of
-from sealcluster.cli.options import ClusterArgument, CommonOptions, ManagementOptions, WaitOptions
+from sealcluster.cli.options import ClusterArgument, ManagementOptions, WaitOptions
 from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.etcd_restore import EtcdRestore
@@ -22,10 +22,9 @@ from sealcluster.rules.host_removal import out_of_reach
 
 
 def restore(
-    ctx: typer.Context,
     wait: WaitOptions,
     management: ManagementOptions,
-    common: CommonOptions,
+    context: Context,
     cluster: ClusterArgument = None,
     snapshot: Annotated[
         str | None,
@@ -42,7 +41,6 @@ def restore(
     The API does not answer meanwhile. Pods keep running. Every control-plane host must be reachable, or be named in --acknowledge-lost,
     which also removes it from the spec.
     """
-    context = make_context(ctx, common)
     if abort == (snapshot is not None):
         raise invalid_spec("restoring etcd: pass either --snapshot or --abort", "`sealcluster snapshots` lists the values for --snapshot")
     manager = manager_of(context, management, cluster)

@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-import typer
-
-from sealcluster.cli.context import make_context
+from sealcluster.cli.context import Context
 from sealcluster.cli.managers.choice import manager_of
 from sealcluster.cli.options import (
     AcknowledgeData,
     ClusterArgument,
-    CommonOptions,
     LoginOptions,
     ManagementOptions,
     OutputOptions,
@@ -19,13 +16,12 @@ from sealcluster.cli.options import (
 
 
 def retry(
-    ctx: typer.Context,
     login: LoginOptions,
     registries: RegistryOptions,
     wait: WaitOptions,
     management: ManagementOptions,
     output: OutputOptions,
-    common: CommonOptions,
+    context: Context,
     cluster: ClusterArgument = None,
     acknowledge_data: AcknowledgeData = None,
 ) -> None:
@@ -33,4 +29,4 @@ def retry(
 
     With --kubeconfig, --context or -n, asks the operator of a management cluster to retry, and waits for it only with --timeout.
     """
-    manager_of(make_context(ctx, common), management, cluster).retry(login, registries, wait, output.format, acknowledge_data or ())
+    manager_of(context, management, cluster).retry(login, registries, wait, output.format, acknowledge_data or ())

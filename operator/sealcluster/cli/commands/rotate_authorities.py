@@ -7,21 +7,20 @@ from typing import Annotated
 import typer
 
 from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION
-from sealcluster.cli.context import make_context
+from sealcluster.cli.context import Context
 from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.managers.base import Wish
 from sealcluster.cli.managers.choice import manager_of
-from sealcluster.cli.options import ClusterArgument, CommonOptions, ManagementOptions, WaitOptions
+from sealcluster.cli.options import ClusterArgument, ManagementOptions, WaitOptions
 from sealcluster.core.requests import UNLESS_RUNNING
 
 REFUSED = "API servers will refuse every kubeconfig that was copied before its CAs were rotated"
 
 
 def rotate_authorities(
-    ctx: typer.Context,
     wait: WaitOptions,
     management: ManagementOptions,
-    common: CommonOptions,
+    context: Context,
     cluster: ClusterArgument = None,
     retire: Annotated[
         bool, typer.Option("--retire", help="Stop accepting the old CAs as soon as every host has new certificates.")
@@ -32,7 +31,6 @@ def rotate_authorities(
 
     The old ones stay accepted, so that people and tools can get the new kubeconfig. To end that, run the command again with --retire.
     """
-    context = make_context(ctx, common)
     manager = manager_of(context, management, cluster)
     manager.cluster()
     # Only the state record tells whether a replacement is under way: annotations may be missing, or older than it.

@@ -2,21 +2,16 @@
 
 from __future__ import annotations
 
-import typer
-
 from sealcluster.api import ROTATE_ENCRYPTION_KEY_ANNOTATION
-from sealcluster.cli.context import make_context
+from sealcluster.cli.context import Context
 from sealcluster.cli.managers.base import Wish
 from sealcluster.cli.managers.choice import manager_of
-from sealcluster.cli.options import ClusterArgument, CommonOptions, ManagementOptions, WaitOptions
+from sealcluster.cli.options import ClusterArgument, ManagementOptions, WaitOptions
 from sealcluster.phases.replace_encryption_key import ReplaceEncryptionKey
 
 
-def rotate_encryption_key(
-    ctx: typer.Context, wait: WaitOptions, management: ManagementOptions, common: CommonOptions, cluster: ClusterArgument = None
-) -> None:
+def rotate_encryption_key(wait: WaitOptions, management: ManagementOptions, context: Context, cluster: ClusterArgument = None) -> None:
     """Encrypt the cluster's Secrets in etcd with a new key. API servers still read with the former ones, so that old snapshots stay useful."""
-    context = make_context(ctx, common)
     manager = manager_of(context, management, cluster)
     manager.cluster()
     # An unfinished rotation is continued. Otherwise, a new one begins.

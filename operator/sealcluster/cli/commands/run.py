@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-import typer
-
-from sealcluster.cli.context import make_context
+from sealcluster.cli.context import Context
 from sealcluster.cli.input.corrections import draft
 from sealcluster.cli.input.manifests import validated
 from sealcluster.cli.input.own_operator import pass_settings
@@ -14,18 +12,12 @@ from sealcluster.cli.input.registries import settings_for
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.input.ssh_keys import refer_to_keys
 from sealcluster.cli.managers.choice import recorded_manager
-from sealcluster.cli.options import ClusterOptions, CommonOptions, LoginOptions, OutputOptions, RegistryOptions, WaitOptions
+from sealcluster.cli.options import ClusterOptions, LoginOptions, OutputOptions, RegistryOptions, WaitOptions
 from sealcluster.cli.reconcile import generation
 
 
 def run(
-    ctx: typer.Context,
-    options: ClusterOptions,
-    login: LoginOptions,
-    registries: RegistryOptions,
-    wait: WaitOptions,
-    output: OutputOptions,
-    common: CommonOptions,
+    options: ClusterOptions, login: LoginOptions, registries: RegistryOptions, wait: WaitOptions, output: OutputOptions, context: Context
 ) -> None:
     """Create a cluster on bare machines. For an existing cluster, resume, and add new images and hosts.
 
@@ -33,7 +25,6 @@ def run(
     If the command is interrupted or fails, run it again: it resumes. If you correct it, what no host was changed for is forgotten.
     To remove hosts or images, use `edit`.
     """
-    context = make_context(ctx, common)
     manager = recorded_manager(context, options.name)
     found = draft(context, options, registries)
     before, document = found.stored, found.document

@@ -8,20 +8,19 @@ import typer
 
 from sealcluster.api import SealClusterStatus
 from sealcluster.cli import errors
-from sealcluster.cli.context import emit, make_context, show
+from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.managers.choice import manager_of
-from sealcluster.cli.options import ClusterArgument, CommonOptions, Format, ManagementOptions, OutputOptions, warn_of_options
+from sealcluster.cli.options import ClusterArgument, Format, ManagementOptions, OutputOptions, warn_of_options
 from sealcluster.cli.output.columns import table
 from sealcluster.core.errors import invalid_spec
 from sealcluster.rules.self_management import operator_entry
 
 
 def snapshots(
-    ctx: typer.Context,
     management: ManagementOptions,
     output: OutputOptions,
-    common: CommonOptions,
+    context: Context,
     cluster: ClusterArgument = None,
     take: Annotated[bool, typer.Option("--take", help="First take a new snapshot on each control-plane host.")] = False,
     schedule: Annotated[
@@ -38,7 +37,7 @@ def snapshots(
 
     With --take and a management cluster, asks the operator to take new ones, and does not wait for them.
     """
-    manager = manager_of(make_context(ctx, common), management, cluster)
+    manager = manager_of(context, management, cluster)
     if signing_key:
         if take or schedule:
             raise invalid_spec("reading --signing-key: it cannot be combined with --take or --schedule", "run one after the other")

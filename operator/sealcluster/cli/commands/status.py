@@ -10,11 +10,11 @@ import typer
 from sealcluster.api import ConditionType, SealClusterStatus
 from sealcluster.cli import errors
 from sealcluster.cli.commands.list import AllNamespaces, list_clusters
-from sealcluster.cli.context import emit, make_context, show
+from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.managers.base import Manager
 from sealcluster.cli.managers.choice import manager_of, uses_management_cluster
-from sealcluster.cli.options import ClusterArgument, CommonOptions, ExitCodeOption, Format, ManagementOptions, OutputOptions
+from sealcluster.cli.options import ClusterArgument, ExitCodeOption, Format, ManagementOptions, OutputOptions
 from sealcluster.cli.output import status_tree
 from sealcluster.cli.output.status_tree import StatusView
 from sealcluster.cli.state.records import cluster_names
@@ -26,10 +26,9 @@ MAX_HOSTS = 30
 
 
 def status(
-    ctx: typer.Context,
     management: ManagementOptions,
     output: OutputOptions,
-    common: CommonOptions,
+    context: Context,
     cluster: ClusterArgument = None,
     watch: Annotated[bool, typer.Option("-w", "--watch", help="Update the output whenever something changes, until interrupted.")] = False,
     exit_code: ExitCodeOption = False,
@@ -41,7 +40,6 @@ def status(
 
     With --exit-code, for one cluster: 0 if Ready, 4 if not yet, 3 if you must fix something or its operator is not running.
     """
-    context = make_context(ctx, common)
     if watch and output.format is not Format.TEXT:
         raise invalid_spec("reading the arguments: --watch prints only text", "omit --output")
     if all_namespaces:
@@ -49,7 +47,9 @@ def status(
             raise invalid_spec("reading the arguments: -A lists all clusters", "omit the name, --watch and --exit-code")
         list_clusters(context, management, output.format, all_namespaces=True)
         return
-    is_one_of_several = cluster is None and len(cluster_names(common.root)) > 1 and not uses_management_cluster(context, management, None)
+    is_one_of_several = (
+        cluster is None and len(cluster_names(context.common.root)) > 1 and not uses_management_cluster(context, management, None)
+    )
     if is_one_of_several and not (watch or exit_code):
         list_clusters(context, management, output.format, all_namespaces=False)
         return

@@ -16,11 +16,11 @@ from typing import Annotated, Any
 import typer
 import yaml
 
-from sealcluster.cli.context import Context, make_context
+from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.managers.choice import uses_management_cluster
 from sealcluster.cli.masking import Masking
-from sealcluster.cli.options import ClusterArgument, CommonOptions, LoginOptions, ManagementOptions, RegistryOptions
+from sealcluster.cli.options import ClusterArgument, LoginOptions, ManagementOptions, RegistryOptions
 from sealcluster.cli.output import failure_details, preflight_table
 from sealcluster.cli.state import private_files
 from sealcluster.cli.state.records import cluster_names
@@ -37,9 +37,8 @@ Parts = dict[str, Any]
 
 
 def support(
-    ctx: typer.Context,
     management: ManagementOptions,
-    common: CommonOptions,
+    context: Context,
     cluster: ClusterArgument = None,
     file: Annotated[
         Path | None,
@@ -50,7 +49,6 @@ def support(
 
     It has no keys and no passwords. Variables, configs and flags are masked. Names and addresses of hosts stay.
     """
-    context = make_context(ctx, common)
     masking = Masking()
     if uses_management_cluster(context, management, cluster):
         parts = _from_management_cluster(context, management, cluster)

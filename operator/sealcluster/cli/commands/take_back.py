@@ -2,23 +2,20 @@
 
 from __future__ import annotations
 
-import typer
-
-from sealcluster.cli.context import make_context
+from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
-from sealcluster.cli.options import ClusterArgument, CommonOptions
+from sealcluster.cli.options import ClusterArgument
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.core.errors import invalid_spec
 
 
-def take_back(ctx: typer.Context, common: CommonOptions, cluster: ClusterArgument = None) -> None:
+def take_back(context: Context, cluster: ClusterArgument = None) -> None:
     """Take a self-managed cluster back from the operator inside it, also while the cluster is down. Changes nothing on hosts.
 
     Then restore, repair, move or delete it. The next command that leaves its operator working hands it over again.
     """
     from sealcluster.cli.self_managed import transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
 
-    context = make_context(ctx, common)
     records = context.records(cluster)
     name = records.require_applied().name
     with cluster_lock.hold(records.directory, "take-back"):

@@ -7,12 +7,12 @@ from typing import Annotated
 import typer
 
 from sealcluster.api import TAKE_OVER_ANNOTATION, ConditionType
-from sealcluster.cli.context import make_context
+from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.managers.base import Wish
 from sealcluster.cli.managers.choice import manager_of
-from sealcluster.cli.options import ClusterArgument, CommonOptions, ManagementOptions, WaitOptions
+from sealcluster.cli.options import ClusterArgument, ManagementOptions, WaitOptions
 from sealcluster.core.errors import invalid_spec
 from sealcluster.status.outcome import true_condition
 
@@ -20,10 +20,9 @@ EFFECT = "the hosts' keys are imported, any other manager stops, and the hosts g
 
 
 def take_over(
-    ctx: typer.Context,
     wait: WaitOptions,
     management: ManagementOptions,
-    common: CommonOptions,
+    context: Context,
     cluster: ClusterArgument = None,
     yes: Annotated[bool, typer.Option("-y", "--yes", help="Do not ask for confirmation.")] = False,
 ) -> None:
@@ -32,7 +31,7 @@ def take_over(
     Imports the keys that only the hosts have, then applies the spec. Apply the newest manifest first: an older one
     rolls settings back and joins machines that were released. `sealcluster plan` shows what will happen.
     """
-    manager = manager_of(make_context(ctx, common), management, cluster)
+    manager = manager_of(context, management, cluster)
     manager.require_changeable("taking over")
     status = manager.look().status
     if not status.take_over:

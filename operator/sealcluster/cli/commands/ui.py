@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from sealcluster.cli.context import Context, make_context
+from sealcluster.cli.context import Context
 from sealcluster.cli.environment import selected_namespace
-from sealcluster.cli.options import CommonOptions, ManagementOptions
+from sealcluster.cli.options import ManagementOptions
 
 if TYPE_CHECKING:
     from sealcluster.kube.client import KubeClient
@@ -25,9 +25,8 @@ LOOPBACK = "127.0.0.1"
 
 
 def ui(
-    ctx: typer.Context,
     management: ManagementOptions,
-    common: CommonOptions,
+    context: Context,
     port: Annotated[
         int, typer.Option(metavar="PORT", show_default=False, help="Port on 127.0.0.1 (default: a free one).", min=0, max=65535)
     ] = 0,
@@ -38,7 +37,6 @@ def ui(
     `kubectl seal ui` shows the SealClusters of a management cluster that your kubeconfig may read. The address contains a secret, so that other users
     of this workstation see nothing.
     """
-    context = make_context(ctx, common)
     try:
         if management.given or context.program.startswith("kubectl"):
             context.environment.run(_managed(context, management, port, browser=browser))

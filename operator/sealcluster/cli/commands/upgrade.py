@@ -12,7 +12,7 @@ import typer
 from sealcluster.api import SealCluster, SealClusterSpec, SealClusterStatus
 from sealcluster.api.conditions import Reason
 from sealcluster.cli import errors
-from sealcluster.cli.context import emit, make_context, show
+from sealcluster.cli.context import Context, emit, show
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import answer
 from sealcluster.cli.input.manifests import Manifests, change_images, validated
@@ -23,7 +23,6 @@ from sealcluster.cli.managers.base import Manager
 from sealcluster.cli.managers.choice import manager_and_request
 from sealcluster.cli.options import (
     ClusterArgument,
-    CommonOptions,
     Format,
     LoginOptions,
     ManagementOptions,
@@ -49,12 +48,11 @@ from sealcluster.status.outcome import cause_of, is_ready
 
 
 def upgrade(
-    ctx: typer.Context,
     registries: RegistryOptions,
     wait: WaitOptions,
     management: ManagementOptions,
     output: OutputOptions,
-    common: CommonOptions,
+    context: Context,
     cluster: ClusterArgument = None,
     to: Annotated[
         str | None, typer.Option(metavar="VERSION", help="Minor version or release of Kubernetes (default: the present minor version).")
@@ -75,7 +73,6 @@ def upgrade(
         refuse_options(f"{'--check' if check else '-f'} applies nothing", {**given_options(wait), "--yes": yes})
     if Path("-") in (files or ()) and not check:
         raise invalid_spec("reading -f: standard input cannot be changed", "name a file, or add --check")
-    context = make_context(ctx, common)
 
     def begin(manifests: Manifests | None) -> _Upgrade:
         manager, request = manager_and_request(context, management, cluster, manifests, (LoginOptions(), registries))
