@@ -474,6 +474,16 @@ class ObservedCluster:
         """True if the host is unreachable, its own actions keep failing, or it is set aside. Other hosts do not wait for it."""
         return host.error is not None or host.name in self._failing or host.set_aside
 
+    def backing_off(self, key: str) -> bool:
+        """True if the action with this key has failed and waits for its retry. Another host may then go first."""
+        failure = self.failures.get(key)
+        return failure is not None and self.monotonic < failure.retry_at
+
+    def owns(self, host: HostView) -> bool:
+        """True if the host answers, and its owner file names this cluster."""
+        owner = host.facts.owner if host.facts is not None else None
+        return owner is not None and owner.cluster_id == self.state.cluster_id
+
     def down(self, host: HostView) -> bool:
         """True if neither we nor the cluster's API server can reach the host. If only we cannot, it may still serve the other hosts."""
         node = self.node(host)

@@ -470,15 +470,18 @@ class StateRecord(Record):
         first_keys = {name: key for name, key in self.first_keys.items() if name != entry.name}
         return replace(self, inventory={**self.inventory, entry.name: entry}, first_keys=first_keys)
 
+    def with_changed_host(self, name: str, **changes: Any) -> StateRecord:
+        """A copy in which the host's entry has these values, unless the host has been removed meanwhile."""
+        entry = self.inventory.get(name)
+        return self if entry is None else self.with_host(replace(entry, **changes))
+
     def with_drained(self, name: str, why: str) -> StateRecord:
         """A copy in which the host is drained for this reason, or at work ("")."""
-        entry = self.inventory.get(name)
-        return self if entry is None else self.with_host(replace(entry, drained=why))
+        return self.with_changed_host(name, drained=why)
 
     def with_machine(self, name: str, machine_id: str, host_key: str) -> StateRecord:
         """A copy that knows which machine this host is."""
-        entry = self.inventory.get(name)
-        return self if entry is None else self.with_host(replace(entry, machine_id=machine_id, host_key=host_key))
+        return self.with_changed_host(name, machine_id=machine_id, host_key=host_key)
 
     def without_host(self, name: str) -> StateRecord:
         """A copy without this host. If its `kubeadm init` is not known to have succeeded, another host may make the next attempt."""

@@ -168,7 +168,7 @@ class Adopt(Phase):
         elif action.type is PREPARE:
             await prepare(context, view, view.hosts[action.host])
         elif action.type is FINISH:
-            await context.executor.update_state(lambda state: _with_converted_host(state, action.host))
+            await context.executor.update_state(lambda state: state.with_changed_host(action.host, foreign=False))
         elif action.type is ADD:
             await _adopt_host(context, view, view.hosts[action.host])
         else:
@@ -251,13 +251,6 @@ def _with_updated_entry(state: StateRecord, entry: InventoryEntry) -> StateRecor
     if entry.name not in state.inventory:
         return state
     return state.with_host(entry)
-
-
-def _with_converted_host(state: StateRecord, name: str) -> StateRecord:
-    """Return the record in which this host is no longer foreign, unless it has been removed meanwhile."""
-    if name not in state.inventory:
-        return state
-    return state.with_host(replace(state.inventory[name], foreign=False))
 
 
 def _reason_not_to_convert(view: ClusterView) -> Wait | None:

@@ -41,7 +41,7 @@ from sealcluster.rules.certificates import (
     pending_restart_digest,
     request_config,
 )
-from sealcluster.rules.disruption import backing_off, is_stopping, reason_not_to_disrupt
+from sealcluster.rules.disruption import is_stopping, reason_not_to_disrupt
 from sealcluster.rules.distribute_rootfs import rootfs_ready
 from sealcluster.rules.gate import Gate
 from sealcluster.rules.kubeadm_inputs import certificate_policy, with_present_names
@@ -312,7 +312,7 @@ def _can_take_a_turn(view: ClusterView, action: Action) -> bool:
         return False
     if Gate(view).conflicts(action.type.permit or Certificates.permit, action.host):
         return False
-    return not backing_off(view, action)
+    return not view.backing_off(action.key)
 
 
 def _restart_job(host: HostView, kind: ActionType) -> Job:

@@ -88,7 +88,7 @@ async def _claim(context: Context, view: ClusterView, host: HostView) -> None:
         await context.executor.update_state(lambda state: with_entry(view, state, entry))
     cluster_id = view.state.cluster_id
     job_digest = digest(cluster_id, host.name)
-    if _has_our_owner_file(view, host) and host.done(CLAIM_JOB, job_digest):
+    if view.owns(host) and host.done(CLAIM_JOB, job_digest):
         # Old records only lacked its entry. Other phases begin as soon as that exists, so no job may follow it.
         return
     op = Claim(cluster_id, host.name, ports=reserved_ports(view), ipv6=view.spec.network.dual_stack)
@@ -97,13 +97,7 @@ async def _claim(context: Context, view: ClusterView, host: HostView) -> None:
 
 def _is_claimed(view: ClusterView, host: HostView) -> bool:
     """Return True if both parts of the claim exist: the owner file and the entry in the inventory."""
-    return _has_our_owner_file(view, host) and host.entry is not None
-
-
-def _has_our_owner_file(view: ClusterView, host: HostView) -> bool:
-    """Return True if the host's owner file names this cluster."""
-    owner = host.facts.owner if host.facts else None
-    return owner is not None and owner.cluster_id == view.state.cluster_id
+    return view.owns(host) and host.entry is not None
 
 
 def _is_back_after_loss(view: ClusterView, host: HostView) -> bool:

@@ -539,8 +539,8 @@ def _record_replacement(view: ClusterView, state: StateRecord) -> StateRecord:
     source_name, _ = parse_request(state.restore.request)
     for host in control_plane_on_record(view):
         keeps_old_data = host.leaving and host.name != source_name
-        if keeps_old_data and host.name in state.inventory:
-            state = state.with_host(replace(state.inventory[host.name], leaving=True))
+        if keeps_old_data:
+            state = state.with_changed_host(host.name, leaving=True)
     return replace(state, restore=replace(state.restore, replacing=True))
 
 

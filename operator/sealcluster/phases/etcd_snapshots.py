@@ -147,10 +147,7 @@ class EtcdSnapshots(Phase):
 
     def _can_take_snapshot(self, view: ClusterView, host: HostView) -> bool:
         """Return whether the host's member is healthy, and its snapshot does not wait for a retry."""
-        if not has_healthy_member(host):
-            return False
-        failure = view.failures.get(self.key(host.name, TAKE))
-        return failure is None or failure.retry_at <= view.monotonic
+        return has_healthy_member(host) and not view.backing_off(self.key(host.name, TAKE))
 
     def _unhealthy_member_problem(self, name: str) -> Problem:
         """Return the problem of a host that cannot take the requested snapshot."""

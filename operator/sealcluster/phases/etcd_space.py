@@ -21,7 +21,7 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.rules.disruption import backing_off, reason_not_to_disrupt
+from sealcluster.rules.disruption import reason_not_to_disrupt
 from sealcluster.rules.etcd.health import CORRUPT, FULL, MIB, NEARLY_FULL, NOSPACE, alarms, exceeds, in_quorum
 from sealcluster.rules.etcd.quota import interrupted_raises, quota_with_room
 from sealcluster.rules.etcd.snapshots import STARTUP_DELAY
@@ -119,8 +119,8 @@ class EtcdSpace(Phase):
 
         Those that wait for a retry stay planned too, so that their failures are kept.
         """
-        retrying = [action for action in actions if backing_off(view, action)]
-        runnable = [action for action in actions if not backing_off(view, action)]
+        retrying = [action for action in actions if view.backing_off(action.key)]
+        runnable = [action for action in actions if not view.backing_off(action.key)]
         running = [action for action in runnable if action.key in view.running_keys]
         candidates = running or runnable
         return PhasePlan((*candidates[:1], *retrying))

@@ -93,7 +93,7 @@ class JoinControlPlane(Phase):
                 elif removing is not None:
                     waiting_for = waits.etcd_change(removing)
                     watch = (removing,)
-                elif not self._backing_off(view, host):
+                elif not view.backing_off(self.key(host.name, JOIN)):
                     first = host.name
             yield self._action(view, host, kind, waiting_for, watch)
 
@@ -138,11 +138,6 @@ class JoinControlPlane(Phase):
             return replace(action, job=RESET_JOB, undoes=failed_join)
         runs_on = view.leader or host  # a working member removes the stale one
         return replace(action, host=runs_on.name, subject=host.name, undoes=failed_join)
-
-    def _backing_off(self, view: ClusterView, host: HostView) -> bool:
-        """Return whether a failed join of this host waits for its retry. The next host may then go first."""
-        failed = view.failures.get(self.key(host.name, JOIN))
-        return failed is not None and view.monotonic < failed.retry_at
 
     def _is_joining(self, view: ClusterView, host: HostView) -> bool:
         """Return whether this host is joining, by an action of ours or by a job that an earlier operator began."""

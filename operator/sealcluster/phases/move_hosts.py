@@ -23,7 +23,6 @@ from sealcluster.core.ops import EtcdMember, Job, MoveHost, RedirectPeers, Resta
 from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
-from sealcluster.core.state import StateRecord
 from sealcluster.core.unknown import UNKNOWN
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -215,13 +214,7 @@ def _host_pods_restarted(host: HostView) -> bool:
 
 async def _record_moved_from(context: Context, name: str, address: str) -> None:
     """Record the address by which etcd knows a moving host. An empty address ends the move."""
-
-    def update(state: StateRecord) -> StateRecord:
-        if name not in state.inventory:
-            return state
-        return state.with_host(replace(state.inventory[name], moved_from=address))
-
-    await context.executor.update_state(update)
+    await context.executor.update_state(lambda state: state.with_changed_host(name, moved_from=address))
 
 
 def _action(

@@ -50,7 +50,7 @@ class PruneFormerImages(Phase):
         for host in hosts:
             if pruning_of(view, host, use) is None:
                 continue
-            is_due = _is_due(view, self.key(host.name, PRUNE))
+            is_due = not view.backing_off(self.key(host.name, PRUNE))
             if is_due and busy is None:
                 busy = host.name
             if not is_due or busy == host.name:
@@ -90,16 +90,10 @@ def pruning(view: ClusterView) -> bool:
     return any(action.key not in view.failures for action in PruneFormerImages().plan(view).actions)
 
 
-def _is_due(view: ClusterView, key: str) -> bool:
-    """Return True unless the action with this key has failed and waits for its retry."""
-    failure = view.failures.get(key)
-    return failure is None or failure.retry_at <= view.monotonic
-
-
 def _is_too_old(view: ClusterView, use: ImageUse) -> bool:
     """Return True if a change waits for a newer list, or a newer snapshot may hold pods that the list lacks."""
     waiting = (action for action in PruneFormerImages().plan(view).actions if action.waiting_for)
-    if any(_is_due(view, action.key) for action in waiting if action.key not in view.running_keys):
+    if any(not view.backing_off(action.key) for action in waiting if action.key not in view.running_keys):
         return True
     age = view.monotonic - use.ended_at
     if age < LIST_AGAIN:

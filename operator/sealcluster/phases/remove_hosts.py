@@ -452,7 +452,4 @@ def _node_was_deleted(host: HostView) -> bool:
 def _with_removal_begun(view: ClusterView, state: StateRecord, name: str) -> StateRecord:
     """Return the state record in which the host is marked as leaving, and the acknowledgement of its data is served."""
     state = with_acknowledgement_served(view, state, name)
-    entry = state.inventory.get(name)
-    if entry is None:
-        return state
-    return state.with_host(replace(entry, leaving=True))
+    return state.with_changed_host(name, leaving=True)

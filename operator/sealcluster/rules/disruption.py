@@ -109,7 +109,7 @@ def _is_about_to_start(view: ClusterView, action: Action) -> bool:
 
 def _can_run(view: ClusterView, action: Action) -> bool:
     """Return whether the action waits for nothing, not even for its retry."""
-    return not action.waiting_for and not backing_off(view, action)
+    return not action.waiting_for and not view.backing_off(action.key)
 
 
 def _with_control_plane_wait(view: ClusterView, action: Action, starting: Sequence[Action]) -> Action:
@@ -368,12 +368,6 @@ def third_member(view: ClusterView) -> HostView | None:
     if joins_first and not view.updates.ahead:
         return joining
     return None
-
-
-def backing_off(view: ClusterView, action: Action) -> bool:
-    """Return whether the action has failed and waits for its retry. Another host may then go first."""
-    failed = view.failures.get(action.key)
-    return failed is not None and view.monotonic < failed.retry_at
 
 
 # --- drains: spec.rollout.maxUnavailable ------------------------------------------------------------------------------

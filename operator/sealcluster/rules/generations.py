@@ -155,7 +155,7 @@ def seen_by_hosts(view: ClusterView) -> list[Generation]:
     for host in view.hosts.values():
         if host.facts is None or host.facts.generation is None:
             continue
-        if not _is_claimed_by_us(view, host) or view.belongs_to_lost_control_plane(host):
+        if not view.owns(host) or view.belongs_to_lost_control_plane(host):
             continue
         generation = host.facts.generation
         if host.was_control_plane:
@@ -166,13 +166,6 @@ def seen_by_hosts(view: ClusterView) -> list[Generation]:
         secret = view.pki.sa[1]
         trusted |= {generation for generation, proof in of_workers if generation.proven(secret).proof == proof}
     return sorted(filter(None, trusted), key=lambda generation: (generation.number, str(generation)), reverse=True)
-
-
-def _is_claimed_by_us(view: ClusterView, host: HostView) -> bool:
-    """Return whether the host's owner file names this cluster."""
-    if host.facts is None or host.facts.owner is None:
-        return False
-    return host.facts.owner.cluster_id == view.state.cluster_id
 
 
 def differences(view: ClusterView, unknown: Sequence[Generation], parts: Mapping[str, str]) -> list[str]:
@@ -251,7 +244,7 @@ def no_longer_claimed_hosts(view: ClusterView) -> list[HostView]:
     for host in view.hosts.values():
         if host.entry is None or host.entry.leaving or host.facts is None:
             continue
-        if not _is_claimed_by_us(view, host) and host.name not in busy:
+        if not view.owns(host) and host.name not in busy:
             unclaimed.append(host)
     return unclaimed
 

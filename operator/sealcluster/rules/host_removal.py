@@ -124,7 +124,7 @@ def ownership(view: ClusterView, host: HostView) -> Answer:
     """Tell whether the machine that was installed is at the host's address, and its owner file names this cluster."""
     if host.facts is None:
         return UNKNOWN
-    return Answer.of(host.facts.owner is not None and host.facts.owner.cluster_id == view.state.cluster_id and not replaced(host))
+    return Answer.of(view.owns(host) and not replaced(host))
 
 
 def ours(view: ClusterView, host: HostView) -> bool:
