@@ -12,10 +12,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from sealcluster.api.conditions import Reason
 from sealcluster.backup.store import S3Backups
 from sealcluster.bmc.redfish import RedfishBmcs
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 from sealcluster.core.ports import PKI, ApiServer, CertificatePolicy, Management
 from sealcluster.engine import Ports
 from sealcluster.host.adapter import SshHosts
@@ -133,7 +132,7 @@ def _certificates(path: Path) -> str:
     try:
         return user_text.read(path)
     except ValueError as error:
-        raise TerminalError(f"reading the certificates in {path}: {error}", reason=Reason.INVALID_SPEC) from None
+        raise invalid_spec(f"reading the certificates in {path}: {error}") from None
 
 
 def _own_boot_id() -> str:

@@ -21,7 +21,7 @@ import pyrage
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core import backup_content
-from sealcluster.core.errors import TerminalError, TransientError
+from sealcluster.core.errors import TerminalError, TransientError, invalid_spec
 from sealcluster.core.ports import Database, Records
 from sealcluster.readers import user_text
 
@@ -195,13 +195,11 @@ def read_identities(path: Path) -> list[pyrage.x25519.Identity]:
         keys = [line.strip() for line in lines if line.strip() and not line.startswith("#")]
         found = [pyrage.x25519.Identity.from_str(key) for key in keys]
     except (OSError, ValueError) as error:
-        raise TerminalError(f"{doing}: {getattr(error, 'strerror', None) or error}", reason=Reason.INVALID_SPEC) from None
+        raise invalid_spec(f"{doing}: {getattr(error, 'strerror', None) or error}") from None
     except pyrage.IdentityError:  # its message may quote the key
-        raise TerminalError(
-            f"{doing}: it holds a line that is not an age private key (AGE-SECRET-KEY-1…)", reason=Reason.INVALID_SPEC
-        ) from None
+        raise invalid_spec(f"{doing}: it holds a line that is not an age private key (AGE-SECRET-KEY-1…)") from None
     if not found:
-        raise TerminalError(f"{doing}: it holds no age private key (AGE-SECRET-KEY-1…)", reason=Reason.INVALID_SPEC)
+        raise invalid_spec(f"{doing}: it holds no age private key (AGE-SECRET-KEY-1…)")
     return found
 
 
@@ -218,7 +216,7 @@ def open_backup(path: Path, identities: Sequence[pyrage.x25519.Identity], databa
 
 
 def _refused(path: Path, why: str, remedy: str = "use another backup") -> TerminalError:
-    return TerminalError(f"reading the backup {path}: {why}", reason=Reason.INVALID_SPEC, remedy=remedy)
+    return invalid_spec(f"reading the backup {path}: {why}", remedy)
 
 
 @contextmanager

@@ -7,10 +7,9 @@ from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
-from sealcluster.api.conditions import Reason
 from sealcluster.backup.archive import Opened
 from sealcluster.core.backup_content import signed_text
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.pki.backup_signature import parse_public_key, verifies
 
 _SOURCE = "pass a file with the key that `sealcluster snapshots --signing-key` has printed"
@@ -20,7 +19,7 @@ def read_public_keys(path: Path) -> list[Ed25519PublicKey]:
     """The keys in a file, one per line. Raises TerminalError if there is none, or if a line is something else."""
 
     def refused(why: str) -> TerminalError:
-        return TerminalError(f"reading --signed-by {path}: {why}", reason=Reason.INVALID_SPEC, remedy=_SOURCE)
+        return invalid_spec(f"reading --signed-by {path}: {why}", _SOURCE)
 
     try:
         lines = [line.strip() for line in path.read_text(encoding="utf-8-sig").splitlines()]
@@ -53,4 +52,4 @@ def require_signature(backup: Opened, keys: Sequence[Ed25519PublicKey], source: 
     else:
         return
     remedy = "name another backup; leave out --signed-by only if nobody else could write to the place of this one"
-    raise TerminalError(f"verifying the backup {source}: {why}", reason=Reason.INVALID_SPEC, remedy=remedy)
+    raise invalid_spec(f"verifying the backup {source}: {why}", remedy)

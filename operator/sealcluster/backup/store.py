@@ -19,7 +19,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import IN_INSECURE_SETTING, worded
 from sealcluster.backup.archive import encrypted, parse_recipients
 from sealcluster.core import backup_content
-from sealcluster.core.errors import SealError, TerminalError, TransientError
+from sealcluster.core.errors import SealError, TerminalError, TransientError, invalid_spec
 from sealcluster.core.facts import Backup, Snapshot
 from sealcluster.core.ports import BackupTarget, Database, Records
 from sealcluster.images.registry.addresses import is_listed, is_local_address
@@ -142,10 +142,8 @@ def _newest(store: S3Store, url: str, folder: str) -> str:
         return max(found)[1]
     if folders:
         names = ", ".join(f"s3://{urlsplit(url).netloc}/{name}" for name in folders)
-        raise TerminalError(
-            f"choosing a backup in {url}: there are several clusters", reason=Reason.INVALID_SPEC, remedy=f"use one of {names}"
-        )
-    raise TerminalError(f"choosing a backup in {url}: there is none", reason=Reason.INVALID_SPEC)
+        raise invalid_spec(f"choosing a backup in {url}: there are several clusters", f"use one of {names}")
+    raise invalid_spec(f"choosing a backup in {url}: there is none")
 
 
 async def _check_endpoint(target: BackupTarget) -> None:

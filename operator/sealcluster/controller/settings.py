@@ -17,9 +17,8 @@ from pydantic import AfterValidator, BeforeValidator, Field, InstanceOf, Validat
 from pydantic_settings import BaseSettings, SettingsConfigDict
 
 from sealcluster.api import RemovalApproval
-from sealcluster.api.conditions import Reason
 from sealcluster.api.validation.hosts import is_qualified
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.images.mirror import Mirror
 from sealcluster.kube.argocd import is_reserved
 
@@ -147,6 +146,4 @@ class Settings(BaseSettings):
 
 
 def _wrong(variable: str, cause: str) -> TerminalError:
-    return TerminalError(
-        f"reading the setting {variable}: {cause}", reason=Reason.INVALID_SPEC, remedy="correct the environment of the operator"
-    )
+    return invalid_spec(f"reading the setting {variable}: {cause}", "correct the environment of the operator")

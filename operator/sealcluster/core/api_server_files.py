@@ -13,10 +13,9 @@ from typing import Any
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.api.api_server import ADMISSION, AUTHENTICATION, FileType
-from sealcluster.api.conditions import Reason
 from sealcluster.api.registries import Place
 from sealcluster.api.remedies import KUBEADM_CLUSTER, worded
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.objects import printable
 from sealcluster.core.ops import File
@@ -74,7 +73,7 @@ def _check(spec: SealClusterSpec, file: FileType, place: Place, text: str, may_b
     def refusal(cause: str, remedy: str) -> TerminalError:
         kind, name, key = place
         message = f"reading spec.apiServer.{file.field} from the key {key} of {kind} {name}: {cause}"
-        return TerminalError(message, reason=Reason.INVALID_SPEC, remedy=remedy)
+        return invalid_spec(message, remedy)
 
     try:
         documents = user_yaml.load(text)

@@ -11,8 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from sealcluster.api.conditions import Reason
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.ports import PKI
 from sealcluster.core.sides import Texts
 from sealcluster.core.state import StateRecord
@@ -146,7 +145,7 @@ class Handover:
         return Piece(CREATE if there is None else KEEP, kind, name, "from the command line")
 
     def _taken(self, what: str, remedy: str = "use another namespace, or another name") -> TerminalError:
-        return TerminalError(f"{self._doing} {self._name}: {what}", reason=Reason.INVALID_SPEC, remedy=remedy)
+        return invalid_spec(f"{self._doing} {self._name}: {what}", remedy)
 
     def _place(self, suffix: str) -> str:
         return f"{self._namespace}/{self._name}-{suffix}"

@@ -5,8 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
-from sealcluster.api.conditions import Reason
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 
 _SEGMENT = re.compile(r"[A-Za-z0-9]([A-Za-z0-9._:-]*[A-Za-z0-9])?")
 
@@ -45,11 +44,7 @@ class Resource:
 
 def _segment(text: str, what: str) -> str:
     if not _SEGMENT.fullmatch(text):
-        raise TerminalError(
-            f"addressing {what} {text!r}: it is not a valid name",
-            reason=Reason.INVALID_SPEC,
-            remedy="use only lower case letters, digits, '-' and '.'",
-        )
+        raise invalid_spec(f"addressing {what} {text!r}: it is not a valid name", "use only lower case letters, digits, '-' and '.'")
     return text
 
 

@@ -7,7 +7,7 @@ import hashlib
 from sealcluster.api.conditions import Reason
 from sealcluster.api.registries import RegistryAccess
 from sealcluster.core.builtin import inputs_of
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import File, Job, WriteRegistries
 from sealcluster.core.permits import HOST_WORK, Input
@@ -115,10 +115,9 @@ def _server(view: ClusterView, url: str, access: RegistryAccess) -> Server:
         authority = view.config_texts[access.ca_from.place]
         if "-----BEGIN CERTIFICATE-----" not in authority:
             kind, name, key = access.ca_from.place
-            raise TerminalError(
+            raise invalid_spec(
                 f"reading caFrom of {url} in spec.registries: the key {key} of {kind} {name} has no certificate",
-                reason=Reason.INVALID_SPEC,
-                remedy="put the CA certificate there, as PEM",
+                "put the CA certificate there, as PEM",
             )
     if not access.login_places:
         return Server(url, None, authority)

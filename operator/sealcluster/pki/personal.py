@@ -6,8 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from sealcluster.api.conditions import Reason
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 from sealcluster.core.ports import PKI
 from sealcluster.pki.bundle import load_pki
 from sealcluster.pki.leaf_certificates import LeafSpec
@@ -47,7 +46,7 @@ def _check_name(what: str, name: str, *, is_reserved: bool) -> None:
         remedy = f"choose a {what} of your own, and give it rights with a RoleBinding or a ClusterRoleBinding"
     else:
         return
-    raise TerminalError(f"issuing a certificate for the {what} {name!r}: {cause}", reason=Reason.INVALID_SPEC, remedy=remedy)
+    raise invalid_spec(f"issuing a certificate for the {what} {name!r}: {cause}", remedy)
 
 
 def personal_certificate(pki: PKI, person: Person, validity: timedelta, now: datetime) -> ClientCertificate:

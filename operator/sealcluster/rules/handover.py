@@ -11,7 +11,7 @@ from sealcluster.api import ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY
 from sealcluster.api.built_in import OPERATOR, own_version
 from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity, cluster_activities
-from sealcluster.core.errors import TerminalError, TransientError
+from sealcluster.core.errors import TerminalError, TransientError, invalid_spec
 from sealcluster.core.identity import AGENT, IDENTITY
 from sealcluster.core.objects import short_list
 from sealcluster.core.paths import OPERATOR_NAMESPACE
@@ -145,7 +145,7 @@ def refuse_pivot(cluster: SealCluster, state: StateRecord | None, manifest: str,
         why, remedy = "it may still hold its own records and SSH credentials, and edits that only it knows", _how_to_end(cluster)
     else:
         return
-    raise TerminalError(f"handing over {cluster.name}: {why}", reason=Reason.INVALID_SPEC, remedy=remedy)
+    raise invalid_spec(f"handing over {cluster.name}: {why}", remedy)
 
 
 def _how_to_end(cluster: SealCluster) -> str:
@@ -164,10 +164,9 @@ def refuse_removals(name: str, listed: Iterable[str], newest: SealClusterSpec) -
     """Raise TerminalError if the comparison would remove one of these hosts, which a request lists."""
     staying = {host.name for host in newest.hosts}
     if removed := [host for host in listed if host not in staying]:
-        raise TerminalError(
+        raise invalid_spec(
             f"changing {name}: the request lists {short_list(removed)}, which somebody has removed from the cluster's SealCluster since",
-            reason=Reason.INVALID_SPEC,
-            remedy=f"run `sealcluster take-back {name}`, which reads that edit and changes no host; then a manifest that lists "
+            f"run `sealcluster take-back {name}`, which reads that edit and changes no host; then a manifest that lists "
             f"a host keeps it, and `sealcluster retry {name}` removes it",
         )
 
@@ -204,10 +203,9 @@ def refuse_handover(cluster: SealCluster, last: Comparison, stored: Texts) -> No
         why = last.trouble or "another manager has just had it"
         raise TransientError(f"handing over {name}: {why}", remedy=f"run `sealcluster retry {name}`")
     if last.not_taken_by_api:
-        raise TerminalError(
+        raise invalid_spec(
             f"handing over {name}: the CRD of its operator does not take {short_list(last.not_taken_by_api)}",
-            reason=Reason.INVALID_SPEC,
-            remedy=f"update the operator: sealcluster run --name {name} --self-managed",
+            f"update the operator: sealcluster run --name {name} --self-managed",
         )
 
 

@@ -6,8 +6,7 @@ from dataclasses import replace
 from functools import lru_cache
 
 from sealcluster.api import SealClusterSpec
-from sealcluster.api.conditions import Reason
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo, image_set
@@ -123,10 +122,9 @@ def _lvscare_image(images: tuple[ImageInfo, ...]) -> str:
     """Return the label `image`, which names lvscare's container image, of the last cluster image that has it."""
     labels = [image.labels["image"] for image in images if "image" in image.labels]
     if not labels:
-        raise TerminalError(
+        raise invalid_spec(
             "choosing the workers' load balancer: spec.endpoint.loadBalancer is lvscare, but no cluster image has the label image",
-            reason=Reason.INVALID_SPEC,
-            remedy="set spec.endpoint.loadBalancerImage, or spec.endpoint.loadBalancer: Auto",
+            "set spec.endpoint.loadBalancerImage, or spec.endpoint.loadBalancer: Auto",
         )
     return labels[-1]
 

@@ -10,7 +10,7 @@ from sealcluster.api.built_in import OPERATOR
 from sealcluster.api.conditions import Reason
 from sealcluster.api.field_errors import FieldError
 from sealcluster.api.removals import departures
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 from sealcluster.core.images import version_numbers
 from sealcluster.core.objects import short_list
 from sealcluster.core.state import StateRecord
@@ -68,20 +68,18 @@ def refuse_older_operator(name: str, before: SealClusterSpec, spec: SealClusterS
     """Raise TerminalError if the spec would put an older operator, and its CRD, in the place of the one that manages the cluster."""
     old, new = operator_entry(before), operator_entry(spec)
     if old is not None and new is not None and is_newer(old.ref, new.ref):
-        raise TerminalError(
+        raise invalid_spec(
             f"changing {name}: its operator is {old.ref}, and spec.images names the older {new.ref}",
-            reason=Reason.INVALID_SPEC,
-            remedy=f"name {old.ref} there; to go back on purpose, {command_line_remedy(name, 'the same command')}",
+            f"name {old.ref} there; to go back on purpose, {command_line_remedy(name, 'the same command')}",
         )
 
 
 def refuse_unasked_removal(name: str, in_force: SealClusterSpec, spec: SealClusterSpec) -> None:
     """Raise TerminalError if a command that removes no host would build on an edit that does, and that the operator has not accepted."""
     if hosts := departures(in_force, spec):
-        raise TerminalError(
+        raise invalid_spec(
             f"changing {name}: its SealCluster has an edit that is not in force, and that would reset {short_list(hosts)}",
-            reason=Reason.INVALID_SPEC,
-            remedy=f"undo or finish that edit first; `sealcluster status {name}` says why it is not in force",
+            f"undo or finish that edit first; `sealcluster status {name}` says why it is not in force",
         )
 
 

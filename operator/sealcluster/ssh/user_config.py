@@ -15,8 +15,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from sealcluster.api.conditions import Reason
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.identity import Identity
 
 SECONDS = 60.0
@@ -107,7 +106,7 @@ def _account() -> pwd.struct_passwd:
         return pwd.getpwuid(os.getuid())
     except KeyError as error:
         text = f"running ssh: this workstation has no user with the ID {os.getuid()}"
-        raise TerminalError(text, reason=Reason.INVALID_SPEC, remedy="pass addresses instead of names") from error
+        raise invalid_spec(text, "pass addresses instead of names") from error
 
 
 def _file_of_account() -> Path:
@@ -134,7 +133,7 @@ def _ask(program: str, words: Sequence[str], file: Path) -> Values:
 
 def unreadable(file: Path, cause: str, remedy: str = "correct it, or pass addresses") -> TerminalError:
     """The error for a configuration that cannot be used."""
-    return TerminalError(f"reading {file}: {cause}", reason=Reason.INVALID_SPEC, remedy=remedy)
+    return invalid_spec(f"reading {file}: {cause}", remedy)
 
 
 def _tokens(name: str, address: str, user: str, port: int, first: Mapping[str, str]) -> dict[str, str]:

@@ -22,8 +22,7 @@ from weakref import WeakKeyDictionary
 
 from aiohttp import web
 
-from sealcluster.api.conditions import Reason
-from sealcluster.core.errors import SealError, TerminalError
+from sealcluster.core.errors import SealError, TerminalError, invalid_spec
 from sealcluster.kube.errors import Refused
 from sealcluster.status.conditions import moment
 from sealcluster.status.preflight_report import loads
@@ -285,10 +284,8 @@ def _load_certificate(context: ssl.SSLContext, folder: Path) -> None:
     try:
         context.load_cert_chain(folder / "tls.crt", folder / "tls.key")
     except OSError as error:  # ssl.SSLError is one too
-        raise TerminalError(
-            f"loading the certificate of the live page from {folder}: {error}",
-            reason=Reason.INVALID_SPEC,
-            remedy="provide tls.crt and tls.key in PEM",
+        raise invalid_spec(
+            f"loading the certificate of the live page from {folder}: {error}", "provide tls.crt and tls.key in PEM"
         ) from error
 
 

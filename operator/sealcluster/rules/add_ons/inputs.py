@@ -10,11 +10,10 @@ from typing import Any
 
 from sealcluster.api import ClusterImage, SealClusterSpec
 from sealcluster.api.built_in import ADD_ONS, add_on_name
-from sealcluster.api.conditions import Reason
 from sealcluster.core.add_ons import KUSTOMIZATION, NAMESPACE, Chart, charts_in
 from sealcluster.core.builtin import is_chart
 from sealcluster.core.digest import digest, digest_items
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import invalid_spec
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import ObservedCluster
 from sealcluster.core.ops import File
@@ -140,11 +139,7 @@ def _values_as_json(text: str, origin: str) -> str:
     except (*yaml_reader.UNREADABLE, TypeError) as error:
         problem = yaml_reader.describe(error)
     if problem is not None:
-        raise TerminalError(
-            f"reading values: {origin} {problem}",
-            reason=Reason.INVALID_SPEC,
-            remedy="write the values as a YAML map",
-        )
+        raise invalid_spec(f"reading values: {origin} {problem}", "write the values as a YAML map")
     return result
 
 
