@@ -57,7 +57,6 @@ class S3Backups:
         self._uploads = asyncio.Semaphore(UPLOADS)
 
     async def list(self, target: BackupTarget) -> tuple[Backup, ...]:
-        """See `core.ports.Backups`."""
         with _explained(f"listing backups in {target.url} at {target.endpoint}"):
             async with asyncio.timeout(REQUEST.total_seconds()):  # the list of a malicious server has no end
                 batches = [batch async for batch in obstore.list(await self._open(target))]
@@ -67,7 +66,6 @@ class S3Backups:
         return backup_content.newest_first(backup for backup in found if backup is not None)
 
     async def save(self, target: BackupTarget, records: Records, snapshot: Snapshot, database: Database) -> None:
-        """See `core.ports.Backups`."""
         keys = parse_recipients(target.recipients)
         members = backup_content.members(records, snapshot, backup_content.Contents(database.size, database.sha256), sign)
         name = backup_content.object_name(snapshot, records.series)
@@ -77,7 +75,6 @@ class S3Backups:
                 await obstore.put_async(store, name, blocks, chunk_size=PART, max_concurrency=PARALLEL)
 
     async def delete(self, target: BackupTarget, names: Sequence[str]) -> None:
-        """See `core.ports.Backups`."""
         with _explained(f"deleting backups in {target.url} at {target.endpoint}"):
             # This may be a command's last step. The library's own thread would abort a process that ends right after an asynchronous call.
             await asyncio.to_thread(obstore.delete, await self._open(target), list(names))

@@ -27,7 +27,6 @@ class RedfishBmcs:
         self._open_tunnel, self._trusted, self._seconds = open_tunnel, trusted, seconds
 
     async def systems(self, target: BmcTarget) -> tuple[System, ...]:
-        """Return the computers that the BMC controls. Those that cannot be read have a `problem`, as long as one can."""
         deadline = asyncio.get_running_loop().time() + self._seconds
         async with self._client(target) as client:
             root = await client.read(ROOT)
@@ -47,7 +46,6 @@ class RedfishBmcs:
             return found
 
     async def switch(self, target: BmcTarget, system: System, power: Power) -> None:
-        """Order the BMC to cut the power of this computer, or to switch it on. Only a later reading shows the result."""
         async with self._client(target) as client:
             document = await client.read(system.path)
             present = _system(client, system.path, document)

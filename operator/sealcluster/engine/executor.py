@@ -79,7 +79,6 @@ class Executor:
         return own
 
     async def update_state(self, change: Callable[[StateRecord], StateRecord]) -> StateRecord:
-        """Change the state record by compare-and-swap, and return the new one."""
         return await self._state_store.update(change)
 
     # --- hosts -------------------------------------------------------------------------------------------------
@@ -177,7 +176,6 @@ class Executor:
         )
 
     async def send(self, host: str, digests: Sequence[str], progress: Progress | None = None) -> int:
-        """Upload parts and blobs to the host's store, and return the number of bytes that were sent."""
         port = self._observer.port(host)
         slots = asyncio.Semaphore(port.parallel_sends)
         meter = UploadMeter(self._sizes(digests), progress, monotonic)
@@ -204,7 +202,6 @@ class Executor:
         return {digest: known[digest] for digest in digests if digest in known}
 
     async def missing(self, host: str, digests: Sequence[str], tree: str = "") -> frozenset[str]:
-        """Return the digests that the host lacks."""
         if not digests:
             return frozenset()
         return await self._observer.port(host).missing(digests, tree)
@@ -222,22 +219,18 @@ class Executor:
         return tuple(self._pieces[digest] for digest in digests)
 
     async def read_part(self, digest: str, wanted: Callable[[str], bool]) -> dict[str, bytes]:
-        """Return the content of the wanted files in a part of an image, by path."""
         async with self._images.open_part(digest) as path:
             with path.open("rb") as archive:
                 return await asyncio.to_thread(tar_files, archive, wanted, f"part {digest[:12]} of an image")
 
     async def inspect(self, host: str) -> HostInspection:
-        """Inspect a host of a cluster that another tool has made."""
         async with self._observer.budgets.observe:
             return await self._observer.port(host).inspect()
 
     async def read_files(self, host: str, paths: Sequence[str]) -> dict[str, str]:
-        """Read small files from a host of ours."""
         return await self._observer.port(host).read_files(paths, self._state_store.state.cluster_id)
 
     async def render(self, host: str, parts: Sequence[str], files: Sequence[File], command: str) -> JobResult:
-        """Run a command that only reads, in a temporary copy of these parts and files on a claimed host."""
         archives = []
         for part in parts:
             async with self._images.open_part(part) as path:
@@ -245,11 +238,9 @@ class Executor:
         return await self._observer.port(host).render(archives, files, command, self._state_store.state.cluster_id)
 
     async def refresh(self, host: str) -> None:
-        """Observe a host now."""
         await self._observer.observe(host)
 
     async def look_again(self, hosts: Sequence[str]) -> ClusterView:
-        """Observe these hosts and the cluster's API now, and return all that is known."""
         observer = self._observer
         names = [name for name in hosts if name in observer.observations]
         for name in names:
@@ -259,18 +250,15 @@ class Executor:
         return observer.view({})
 
     async def hold(self, host: str) -> HostFacts | None:
-        """Show the host our fencing number, so that no older operator can start anything there, then observe it."""
         await self.run(host, fence_job(self._state_store.state.fence), reason=Reason.HOST_CHANGE_FAILED)
         await self._observer.observe(host)
         return self._observer.facts.get(host)
 
     # --- BMCs --------------------------------------------------------------------------------------------------
     async def systems(self, host: str) -> tuple[System, ...]:
-        """Read the BMC that the host's entry names."""
         return await self._with_bmc(host, self._observer.ports.bmcs.systems)
 
     async def switch(self, host: str, system: System, power: Power) -> None:
-        """Give that BMC an order."""
         await self._with_bmc(host, lambda bmc: self._observer.ports.bmcs.switch(bmc, system, power), cuts=power is Power.OFF)
 
     async def _with_bmc(self, host: str, call: Callable[[BmcTarget], Awaitable[T]], *, cuts: bool = False) -> T:
@@ -290,21 +278,17 @@ class Executor:
         await self._management.replace_pki(pki)
 
     async def replace_encryption(self, former: str, new: str) -> None:
-        """Replace the keys that encrypt Secrets, unless a person has changed them meanwhile."""
         await self._state_store.outdate_backups()
         await self._management.replace_encryption(former, new)
 
     async def save_kubeconfig(self, text: str) -> None:
-        """Publish the admin kubeconfig."""
         await self._management.save_kubeconfig(text)
 
     async def forget_host(self, host: str) -> None:
-        """Delete a removed host from the state record."""
         await self._state_store.update(lambda state: state.without_host(host))
 
     # --- the S3 store ----------------------------------------------------------------------------------------------
     async def save_backup(self, host: str, snapshot: Snapshot, records: Records) -> None:
-        """Encrypt this snapshot of the host and the records, and store them in the cluster's S3 store."""
         observer = self._observer
         cluster_id = self._state_store.state.cluster_id
         target = await observer.backup_store.target(observer.desired, cluster_id)
@@ -313,14 +297,12 @@ class Executor:
         await observer.observe_backups()
 
     async def delete_backups(self, names: Sequence[str]) -> None:
-        """Delete backups from the cluster's S3 store."""
         target = await self._observer.backup_store.target(self._observer.desired, self._state_store.state.cluster_id)
         await self._backups.delete(target, names)
         await self._observer.observe_backups()
 
     @property
     def workload(self) -> Workload:
-        """The new cluster's API."""
         return self._observer.workload()
 
 

@@ -95,7 +95,6 @@ class KubeWorkload:
         self._clock = clock
 
     async def facts(self) -> ClusterFacts:
-        """Nodes and readiness of the control plane. Never raises: if the API is down, `reachable` is False."""
         try:
             ready = await self._probe()
             return await self._read_facts(ready) if ready else ClusterFacts(error=await self._obstacle())
@@ -115,7 +114,6 @@ class KubeWorkload:
         return KubeClient(transport, server=_url(endpoint), timeout=REQUEST_SECONDS, attempts=2, retry_timeout=REQUEST_SECONDS)
 
     async def network_objects(self) -> NetworkObjects:
-        """Read the objects that the pod network, Services and DNS consist of."""
         return await self._call(network_objects)
 
     async def kubeadm_version(self) -> str:
@@ -180,7 +178,6 @@ class KubeWorkload:
         return 0 if found is None else unsettled_pods(found)
 
     async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True, pods: DrainPods | None = None) -> tuple[int, str]:
-        """One round of eviction. Returns the number of remaining pods and why the first one is blocked (empty if it is not)."""
         left, blocked = await self._call(lambda client: evict_round(client, node, force=force, empty_dir=empty_dir, pods=pods))
         return left, next(iter(blocked), "")
 
@@ -190,7 +187,6 @@ class KubeWorkload:
         return blocked
 
     async def pods_on(self, node: str) -> list[Object]:
-        """Return the pods that would have to leave this Node."""
         return list(await self._call(lambda client: pods_on(client, node)))
 
     @_with_client
@@ -202,7 +198,6 @@ class KubeWorkload:
     @_with_client
     @on_conflict(PATCH_ATTEMPTS)
     async def return_node(self, client: KubeClient, name: str) -> None:
-        """Remove our out-of-service taint."""
         await remove_our_taint(client, name)
 
     @_with_client
@@ -216,7 +211,6 @@ class KubeWorkload:
                 raise
 
     async def move_dns_pod(self, crowded: CrowdedDns, other_nodes: int) -> None:
-        """Evict this pod of CoreDNS, so that it gets another Node."""
         _, pool = await self._session()
         try:
             await self._call(lambda client: move_pod(client, crowded, other_nodes))
@@ -251,39 +245,30 @@ class KubeWorkload:
             await self._call(lambda client: client.patch(CERTIFICATE_REQUESTS, request.name, patch, subresource="approval"))
 
     async def find_object(self, object_id: ObjectId) -> Object | None:
-        """Return the object; None if it does not exist, or the cluster does not know its kind."""
         return await self._with_objects(lambda objects, client: objects.find(client, object_id))
 
     async def list_objects(self, api_version: str, kind: str, namespace: str = "", labels: str = "") -> list[Object]:
-        """Return the objects of a kind that match a label selector, by default of all namespaces."""
         return await self._with_objects(lambda objects, client: objects.select(client, api_version, kind, namespace, labels))
 
     async def apply_object(self, manifest: Object) -> Object:
-        """Apply an object on the server, and return it as it is stored."""
         return await self._with_objects(lambda objects, client: objects.apply(client, manifest))
 
     async def patch_object(self, object_id: ObjectId, uid: str, patch: Object) -> None:
-        """Merge a patch into the object with this UID, if it still exists."""
         await self._with_objects(lambda objects, client: objects.patch(client, object_id, uid, patch))
 
     async def delete_object(self, object_id: ObjectId, uid: str, *, orphan: bool = False) -> None:
-        """Delete the object with this UID, if it still exists."""
         await self._with_objects(lambda objects, client: objects.delete(client, object_id, uid, orphan=orphan))
 
     async def dependents(self) -> tuple[Object, ...]:
-        """Return the kind and the metadata of all claims, and of all objects that name an owner."""
         return await self._call(discovery.dependents)
 
     async def named_images(self) -> NamedImages:
-        """Return the container images that pods, templates of pods, and custom resources name."""
         return await self._call(named_images)
 
     async def api_versions(self) -> frozenset[str]:
-        """Return the served APIs as Helm names them."""
         return await self._call(discovery.api_versions)
 
     async def pod_problem(self, workload: Object) -> PodProblem | None:
-        """Return why a pod of this workload crashes, cannot start, waits for a Node or is refused; None if none does."""
         return await self._call(lambda client: first_pod_error(client, workload))
 
     @_with_client

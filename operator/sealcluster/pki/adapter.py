@@ -42,21 +42,17 @@ class Certificates:
         self._write_kubeconfig = write_kubeconfig
 
     async def create(self, policy: CertificatePolicy) -> PKI:
-        """Create the CAs, the service-account key, a random registry password and the key that encrypts Secrets."""
         created = await asyncio.to_thread(create_pki, _time(self._clock()), timedelta(seconds=policy.ca_validity_seconds))
         return PKI(**created.pairs(), registry_password=secrets.token_urlsafe(24), encryption=new_encryption())
 
     async def add_successors(self, pki: PKI, policy: CertificatePolicy) -> PKI:
-        """The PKI with a new CA beside each one. From then on, the new ones sign."""
         validity = timedelta(seconds=policy.ca_validity_seconds)
         return await asyncio.to_thread(add_successors, pki, _time(self._clock()), validity)
 
     def succeeds(self, pair: tuple[str, str], certificate: str) -> bool:
-        """True if the CA with this certificate has signed the link of this CA."""
         return is_successor(pair, certificate)
 
     def encryption_key(self) -> str:
-        """A random key for the encryption of Secrets."""
         return new_key()
 
     def missing(self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, found: Mapping[str, str], now: float) -> tuple[str, ...]:
@@ -77,7 +73,6 @@ class Certificates:
     async def sign_kubelet(
         self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, requests: Mapping[str, str], now: float
     ) -> dict[str, str]:
-        """Signed certificates of a kubelet: its ``client`` and its ``server`` certificate."""
         leaves, ca, validity = kubelet_certificates(node), _loaded(pki).ca, timedelta(seconds=policy.validity_seconds)
         if missing := [leaf.name for leaf in leaves if leaf.name not in requests]:
             text = f"signing certificates of the kubelet on {node.name}: the host sent no request for {', '.join(missing)}"
@@ -91,7 +86,6 @@ class Certificates:
         return {name: time for name, time in times.items() if time is not None}
 
     def is_of_former_authority(self, pki: PKI, pem: str) -> bool:
-        """True if the cluster's CA was replaced, and the one that signs now has not signed this certificate."""
         return replaced(pki) and not is_signed_by(pem, _loaded(pki).ca)
 
     def kubeconfig_renewal(self, pki: PKI, text: str) -> float | None:
@@ -108,7 +102,6 @@ class Certificates:
             return None
 
     def expiry(self, pem: str) -> float:
-        """notAfter in seconds since the epoch."""
         return read_certificate(pem, "to check its expiry").not_after.timestamp()
 
     def names(self, pem: str) -> tuple[str, ...]:
@@ -120,7 +113,6 @@ class Certificates:
         return tuple(filter(is_certificate_name, (*map(str.lower, found.dns_names), *found.addresses)))
 
     def verify(self, pki: PKI) -> None:
-        """Raises TerminalError if these authorities and keys cannot be used."""
         _loaded(pki)
 
     def ca_hash(self, pki: PKI) -> str:

@@ -55,36 +55,28 @@ class LocalManagement:
         self.directory = directory
 
     async def load_state(self) -> tuple[StateRecord | None, str]:
-        """Returns the state record and its version; (None, "") if there is none."""
         return await self._thread(self._load_state)
 
     async def save_state(self, record: StateRecord, version: str) -> str:
-        """Replaces the record if it still has this version, and returns the new one; else raises StateConflict. Version "" creates it."""
         return await self._thread(self._save_state, record, version)
 
     async def load_pki(self) -> PKI | None:
-        """Returns the certificate authorities; None if there are none. Raises TerminalError (PKIMissing) if only some of the files exist."""
         return await self._thread(self._load_pki)
 
     async def create_pki(self, pki: PKI) -> None:
-        """Stores new certificate authorities, all or none. Raises StateConflict if some exist."""
         await self._thread(self._create_pki, pki)
 
     async def replace_pki(self, pki: PKI) -> None:
-        """Replaces the certificate authorities, all or none."""
         await self._thread(self._replace_pki, pki)
 
     async def replace_encryption(self, former: str, new: str) -> None:
-        """Replaces the keys that encrypt Secrets, unless somebody else has."""
         await self._thread(self._replace_encryption, former, new)
 
     async def save_kubeconfig(self, text: str) -> None:
-        """Writes the kubeconfig if it differs from the stored one."""
         if await self.load_kubeconfig() != text:
             await self._thread(private_files.write, self._path("kubeconfig"), text.encode())
 
     async def load_kubeconfig(self) -> str | None:
-        """Returns the stored kubeconfig."""
         data = await self._thread(private_files.read, self._path("kubeconfig"))
         return None if data is None else data.decode()
 
@@ -94,7 +86,6 @@ class LocalManagement:
         return secret_data.credentials(data, source, version, os.environ.get("SSH_AUTH_SOCK", ""))
 
     async def text(self, kind: str, reference: str, key: str) -> str:
-        """Returns one key of a Secret or ConfigMap. Raises TerminalError (SecretMissing)."""
         data, source, _ = await self._thread(self._data, kind, reference)
         return secret_data.text_of(data, key, source)
 
@@ -120,7 +111,6 @@ class LocalManagement:
             return ()
 
     async def save_evidence(self, entries: tuple[Evidence, ...]) -> None:
-        """Replaces the evidence."""
         await self._thread(private_files.write, self._path(EVIDENCE), evidence.dumps(entries).encode())
 
     async def purge(self) -> None:
