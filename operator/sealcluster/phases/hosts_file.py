@@ -33,17 +33,11 @@ class HostsFile(Phase):
 
         That includes hosts that are being replaced, because they may still pull images from a registry that moves.
         """
-        actions = []
-        done = 0
         hosts = (*view.desired, *view.to_be_replaced)
-        for host in hosts:
-            if host.facts is None or not host.done(CLAIM_JOB) or not entries_known(view, host):
-                continue
-            if hosts_file_written(view, host):
-                done += 1
-            else:
-                actions.append(Action(self.name, WRITE, host.name, why="its entries differ"))
-        return PhasePlan(tuple(actions), done=done, total=len(hosts))
+        known = [host for host in hosts if host.done(CLAIM_JOB) and entries_known(view, host)]
+        outdated = [host for host in known if not hosts_file_written(view, host)]
+        actions = tuple(Action(self.name, WRITE, host.name, why="its entries differ") for host in outdated)
+        return PhasePlan(actions, done=len(known) - len(outdated), total=len(hosts))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Write the block."""

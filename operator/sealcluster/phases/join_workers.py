@@ -37,14 +37,9 @@ class JoinWorkers(Phase):
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the next action of each claimed worker that is not part of the cluster."""
-        actions = []
-        done = 0
-        for host in view.workers:
-            if view.joined(host):
-                done += 1
-            elif host.facts is not None and host.done(CLAIM_JOB):
-                actions.append(self._next_action(view, host))
-        return PhasePlan(tuple(actions), done=done, total=len(view.workers))
+        missing = [host for host in view.workers if not view.joined(host)]
+        actions = tuple(self._next_action(view, host) for host in missing if host.done(CLAIM_JOB))
+        return PhasePlan(actions, done=len(view.workers) - len(missing), total=len(view.workers))
 
     def _next_action(self, view: ClusterView, host: HostView) -> Action:
         """Plan the worker's join, or first its reset if an earlier join has failed."""

@@ -32,17 +32,10 @@ class NodeSettings(Phase):
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan an update of each Node whose labels or taints differ from the spec."""
-        actions = []
-        done = 0
-        for host in view.desired:
-            node = view.node(host)
-            if node is None:
-                continue
-            if _differs(view, host, node):
-                actions.append(Action(self.name, UPDATE, host.name, why="they differ from the spec"))
-            else:
-                done += 1
-        return PhasePlan(tuple(actions), done=done, total=len(view.desired))
+        nodes = [(host, node) for host in view.desired if (node := view.node(host)) is not None]
+        outdated = [host for host, node in nodes if _differs(view, host, node)]
+        actions = tuple(Action(self.name, UPDATE, host.name, why="they differ from the spec") for host in outdated)
+        return PhasePlan(actions, done=len(nodes) - len(outdated), total=len(view.desired))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Update the Node's labels and taints with one patch."""
