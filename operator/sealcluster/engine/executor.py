@@ -270,7 +270,7 @@ class Executor:
     async def create_pki(self, pki: PKI) -> None:
         """Store new certificate authorities, then record that they exist."""
         await self._management.create_pki(pki)
-        await self._state_store.update(_with_pki_created)
+        await self._state_store.update(lambda state: replace(state, pki_created=True))
 
     async def replace_pki(self, pki: PKI) -> None:
         """Replace the certificate authorities. Raises Fenced if another operator has raised the fencing number."""
@@ -318,10 +318,6 @@ def _journal_and_jobs(facts: HostFacts) -> tuple[dict[str, JournalEntry], dict[s
     journal = {step: entry for step, entry in facts.journal.items() if step != FENCE}
     jobs = {step: job for step, job in facts.jobs.items() if step != FENCE}
     return journal, jobs
-
-
-def _with_pki_created(record: StateRecord) -> StateRecord:
-    return replace(record, pki_created=True)
 
 
 def decisive_line(log: str) -> str:

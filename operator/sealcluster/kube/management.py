@@ -170,12 +170,10 @@ class KubeManagement:
     async def load_evidence(self) -> tuple[Evidence, ...]:
         """The evidence that `save_evidence` stored last; empty if it is unreadable, because nothing depends on it."""
         found = await self._find("evidence")
+        if found is None:
+            return ()
         try:
-            return (
-                ()
-                if found is None
-                else evidence.loads(secret_data.text_of(secret_data.decode(found), EVIDENCE_KEY, self._source("evidence")))
-            )
+            return evidence.loads(secret_data.text_of(secret_data.decode(found), EVIDENCE_KEY, self._source("evidence")))
         except (ValueError, SealError) as error:
             log.warning("%s cannot be read (%s) and will be replaced", self._source("evidence"), error)
             return ()

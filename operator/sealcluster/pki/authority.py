@@ -145,7 +145,7 @@ def _certify(
         .not_valid_before(life[0])
         .not_valid_after(life[1])
         .add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
-        .add_extension(_authority_usage(), critical=True)
+        .add_extension(key_usage(encipher=True, sign_certificates=True), critical=True)
         .add_extension(identifier, critical=False)
         .add_extension(issuer_identifier(issuer) if issuer is not None else _own_identifier(identifier), critical=False)
         # Like kubeadm's CAs, this one has its own name as SAN, because Go does not match common names.
@@ -167,11 +167,12 @@ def _own_identifier(identifier: x509.SubjectKeyIdentifier) -> x509.AuthorityKeyI
     return x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(identifier)
 
 
-def _authority_usage() -> x509.KeyUsage:
+def key_usage(*, encipher: bool, sign_certificates: bool) -> x509.KeyUsage:
+    """Return the key usage of a CA or a leaf certificate. Every key may make signatures."""
     return x509.KeyUsage(
         digital_signature=True,
-        key_encipherment=True,
-        key_cert_sign=True,
+        key_encipherment=encipher,
+        key_cert_sign=sign_certificates,
         crl_sign=False,
         content_commitment=False,
         data_encipherment=False,

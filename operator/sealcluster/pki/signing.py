@@ -15,7 +15,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
-from sealcluster.pki.authority import BACKDATE, Authority, issuer_identifier
+from sealcluster.pki.authority import BACKDATE, Authority, issuer_identifier, key_usage
 from sealcluster.pki.keys import KeyAlgorithm, PublicKey, accept_public_key, generate_key, key_pem
 from sealcluster.pki.leaf_certificates import LeafSpec
 
@@ -73,7 +73,7 @@ def issue(key: PublicKey, leaf: LeafSpec, ca: Authority, validity: timedelta, no
         .not_valid_before(starts)
         .not_valid_after(ends)
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
-        .add_extension(_leaf_usage(encipher=isinstance(key, rsa.RSAPublicKey)), critical=True)
+        .add_extension(key_usage(encipher=isinstance(key, rsa.RSAPublicKey), sign_certificates=False), critical=True)
         .add_extension(x509.ExtendedKeyUsage([USAGE_OIDS[usage] for usage in leaf.usages]), critical=False)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key), critical=False)
         .add_extension(issuer_identifier(ca.certificate), critical=False)
@@ -98,17 +98,3 @@ def _has_only_common_name(subject: x509.Name, common_name: str) -> bool:
 def _subject(leaf: LeafSpec) -> x509.Name:
     groups = [x509.NameAttribute(NameOID.ORGANIZATION_NAME, group) for group in leaf.organizations]
     return x509.Name([*groups, x509.NameAttribute(NameOID.COMMON_NAME, leaf.common_name)])
-
-
-def _leaf_usage(*, encipher: bool) -> x509.KeyUsage:
-    return x509.KeyUsage(
-        digital_signature=True,
-        key_encipherment=encipher,
-        key_cert_sign=False,
-        crl_sign=False,
-        content_commitment=False,
-        data_encipherment=False,
-        key_agreement=False,
-        encipher_only=False,
-        decipher_only=False,
-    )

@@ -284,18 +284,11 @@ def _snapshots(report: Report) -> tuple[SnapshotStatus, ...] | None:
     """By revision, because the hosts' clocks may differ."""
     found = [(s, f"{host.name}/{s.revision}") for host in report.view.hosts.values() if host.facts for s in host.facts.snapshots]
     found.sort(key=lambda entry: (-entry[0].revision, entry[1]))
-    return (
-        tuple(
-            SnapshotStatus(
-                name=name,
-                time=timestamp(moment(s.time)),
-                size=s.size,
-                version=shorten(s.version, MAX_VERSION),
-            )
-            for s, name in found[:MAX_SNAPSHOTS]
-        )
-        or None
+    shown = tuple(
+        SnapshotStatus(name=name, time=timestamp(moment(s.time)), size=s.size, version=shorten(s.version, MAX_VERSION))
+        for s, name in found[:MAX_SNAPSHOTS]
     )
+    return shown or None
 
 
 def _backups(store: BackupView | None) -> tuple[BackupStatus, ...] | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
@@ -182,7 +182,10 @@ class Cluster:
             if host.reason:
                 by_reason.setdefault(host.reason, []).append(host.name)
                 messages.setdefault(host.reason, host.message or "")
-        return [HostProblem(reason, messages[reason], _some(hosts), self.audience.remedy(reason)) for reason, hosts in by_reason.items()]
+        return [
+            HostProblem(reason, messages[reason], short_list(hosts, MAX_NAMED_HOSTS), self.audience.remedy(reason))
+            for reason, hosts in by_reason.items()
+        ]
 
     @property
     def failure(self) -> Failure | None:
@@ -230,7 +233,3 @@ def by_urgency(clusters: Iterable[Cluster]) -> list[Cluster]:
     """Those that need attention first."""
     order = list(Tone)
     return sorted(clusters, key=lambda cluster: (order.index(cluster.tone), cluster.namespace, cluster.name))
-
-
-def _some(names: Sequence[str]) -> str:
-    return short_list(names, MAX_NAMED_HOSTS)

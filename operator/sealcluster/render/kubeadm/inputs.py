@@ -73,13 +73,8 @@ class KubeadmDocuments:
 
     def items(self) -> tuple[tuple[str, Document], ...]:
         """Return pairs of key (below spec.kubeadm) and document, in a fixed order."""
-        return (
-            ("cluster", self.cluster),
-            ("init", self.init),
-            ("join", self.join),
-            ("kubelet", self.kubelet),
-            ("kubeProxy", self.kube_proxy),
-        )
+        documents = (self.cluster, self.init, self.join, self.kubelet, self.kube_proxy)
+        return tuple(zip(KEYS_BY_KIND.values(), documents, strict=True))
 
 
 @dataclass(frozen=True, slots=True)

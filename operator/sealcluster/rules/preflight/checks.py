@@ -49,9 +49,8 @@ def preflight(view: ClusterView) -> tuple[Check, ...]:
     """Run all checks on every desired host that is reachable, and return the lines of the report."""
     observed = [(host, host.facts) for host in view.desired if host.facts is not None]
     results = list(_check_across_hosts(view, observed))
-    for host, facts in observed:
-        for check in _HOST_CHECKS:
-            results.extend(check(view, host, facts))
+    for host, _ in observed:
+        results += checks_of(view, host)
     return tuple(results)
 
 
