@@ -47,27 +47,21 @@ class ReadOnlyManagement:
         return str(self._version)
 
     async def load_pki(self) -> PKI | None:
-        """Returns the stored certificate authorities."""
         return await self._stored.load_pki()
 
     async def create_pki(self, pki: PKI) -> None:
-        """Refuses."""
         raise _read_only("CAs")
 
     async def replace_pki(self, pki: PKI) -> None:
-        """Refuses."""
         raise _read_only("CAs")
 
     async def replace_encryption(self, former: str, new: str) -> None:
-        """Refuses."""
         raise _read_only("the keys that encrypt Secrets")
 
     async def save_kubeconfig(self, text: str) -> None:
-        """Refuses."""
         raise _read_only("the kubeconfig")
 
     async def load_kubeconfig(self) -> str | None:
-        """Returns the stored kubeconfig."""
         return await self._stored.load_kubeconfig()
 
     async def credentials(self, reference: str) -> Credentials:
@@ -78,7 +72,6 @@ class ReadOnlyManagement:
         return secret_data.credentials(data, f"Secret {reference}", "unsaved", os.environ.get("SSH_AUTH_SOCK", ""))
 
     async def text(self, kind: str, reference: str, key: str) -> str:
-        """Returns one key of a Secret or ConfigMap."""
         data = self._unsaved_data(kind, reference)
         return await self._stored.text(kind, reference, key) if data is None else secret_data.text_of(data, key, f"{kind} {reference}")
 
@@ -99,15 +92,12 @@ class ReadOnlyManagement:
         return "unsaved" if self._unsaved_data(kind, reference) is not None else await self._stored.stamp(kind, reference)
 
     async def load_evidence(self) -> tuple[Evidence, ...]:
-        """Returns the stored evidence."""
         return await self._stored.load_evidence()
 
     async def save_evidence(self, entries: tuple[Evidence, ...]) -> None:
-        """Refuses."""
         raise _read_only("evidence")
 
     async def purge(self) -> None:
-        """Refuses."""
         raise _read_only("the records")
 
     def _unsaved_data(self, kind: str, reference: str) -> dict[str, bytes] | None:
@@ -130,7 +120,6 @@ class NoImages:
         user: object = None,
         origin: Origin | None = None,
     ) -> ImageInfo:
-        """Refuses."""
         raise TransientError(f"resolving {ref}: this command does not use images", reason=Reason.IMAGE_PULL_FAILED)
 
     async def stored(
@@ -140,22 +129,18 @@ class NoImages:
         return await self.resolve(name, ref, arch, auth)
 
     async def has(self, digest: str, user: object) -> bool:
-        """Refuses."""
         raise _read_only("images")
 
     async def receive(self, digest: str, limit: int, blocks: AsyncIterator[bytes], *, name: str, ref: str, user: object) -> bool:
-        """Refuses."""
         raise _read_only("images")
 
     async def newest_patches(self, ref: str, auth: PullAuth) -> Mapping[str, str]:
-        """Refuses."""
         raise TransientError(f"resolving {ref}: this command does not use images", reason=Reason.IMAGE_PULL_FAILED)
 
     async def release(self, user: object, keep: Collection[tuple[str, str]] = ()) -> None:
         """Does nothing."""
 
     def open_part(self, digest: str) -> AbstractAsyncContextManager[Path]:
-        """Refuses."""
         raise _read_only("images")
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from contextlib import AbstractContextManager
 from types import TracebackType
 from typing import Protocol, Self
 
@@ -16,16 +17,8 @@ LONGEST_SILENCE = 30.0
 """Seconds after which a log says that the command still waits, and for what."""
 
 
-class ProgressView(Protocol):
-    """Shows progress; a context manager around the work."""
-
-    def __enter__(self) -> Self:
-        """Starts."""
-        ...
-
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
-        """Restores the terminal."""
-        ...
+class ProgressView(AbstractContextManager["ProgressView", None], Protocol):
+    """Shows progress; a context manager around the work, which restores the terminal at its end."""
 
     def update(self, report: Report) -> None:
         """Shows the newest report of the engine."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from types import TracebackType
-from typing import Protocol, Self
+from typing import Self
 
 import typer
 from rich.console import Console
@@ -14,23 +14,7 @@ from rich.text import Text
 from sealcluster.cli.output.colors import colorize
 
 
-class Screen(Protocol):
-    """Shows the newest text; a context manager."""
-
-    def __enter__(self) -> Self:
-        """Starts."""
-        ...
-
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
-        """Restores the terminal."""
-        ...
-
-    def draw(self, lines: Sequence[str]) -> None:
-        """Shows the newest text."""
-        ...
-
-
-def make_screen() -> Screen:
+def make_screen() -> TerminalScreen | PlainScreen:
     """Returns the screen that suits standard output."""
     console = Console(highlight=False)
     return TerminalScreen(console) if console.is_terminal and not console.is_dumb_terminal else PlainScreen()
