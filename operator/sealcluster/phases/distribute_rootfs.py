@@ -205,13 +205,20 @@ class DistributeRootfs(Phase):
     async def _install(self, context: Context, view: ClusterView, host: HostView) -> None:
         """Unpack the parts unless that was done, then write the files that are rendered for this host."""
         root = paths.rootfs(view.name)
+        files = tuple(File(f"{root}/{file.path}", file.content, file.mode) for file in rootfs_files(view, host))
+        assert host.facts is not None
+        written = {path for path, file in host.facts.files.items() if file.recorded and path.startswith(f"{root}/")}
+        if former := tuple(sorted(written - {file.path for file in files})):
+            # They may have replaced files of the images. Under this step, their removal has the parts unpacked again.
+            removal = Job(ROOTFS_PARTS_JOB, digest("without", *former), PutFiles(remove=former), timeout=120)
+            await context.executor.run(host.name, removal, reason=Reason.DISTRIBUTION_FAILED)
+            return
         if not host.done(ROOTFS_PARTS_JOB, parts_digest(view, host)):
             is_registry_host = any(other.name == host.name for other in view.registry_hosts)
             will_offer_parts = is_registry_host and len(view.desired) > 1
             op = InstallRootfs(root, part_digests(view, host), keep_parts=will_offer_parts or keeps_images(view, host))
             parts_job = Job(ROOTFS_PARTS_JOB, parts_digest(view, host), op, timeout=900)
             await context.executor.run(host.name, parts_job, reason=Reason.DISTRIBUTION_FAILED)
-        files = tuple(File(f"{root}/{file.path}", file.content, file.mode) for file in rootfs_files(view, host))
         files_job = Job(ROOTFS_FILES_JOB, rootfs_digest(view, host), PutFiles(files), timeout=120)
         await context.executor.run(host.name, files_job, reason=Reason.DISTRIBUTION_FAILED)
 

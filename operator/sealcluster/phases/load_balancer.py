@@ -19,10 +19,12 @@ from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase, provisioning
+from sealcluster.render.static_pods import HAPROXY_CONFIG
 from sealcluster.rules import waits
 from sealcluster.rules.adoption.conversion import prepared
 from sealcluster.rules.load_balancer import (
     EXTERNAL,
+    LVSCARE,
     balancer,
     balancer_answers,
     balancer_files,
@@ -118,6 +120,7 @@ def _write_job(view: ClusterView, host: HostView) -> Job:
     """Return the job that writes the worker's load balancer and removes one of the other kind."""
     files = balancer_files(view, host)
     remove = tuple(f"{MANIFESTS}/{manifest}" for manifest in other_manifests(view, host))
+    remove += (HAPROXY_CONFIG,) if balancer(view, host) == LVSCARE else ()
     contents: list[str | bytes] = []
     for file in files:
         contents += [file.path, file.content]
