@@ -421,7 +421,7 @@ def _unless_for_former_spec(view: ClusterView, image: ImageInfo, action: Action)
         return action
     if action.type is APPLY and judge_add_on(view, image).need is Need.REPAIR:
         return action
-    return replace(action, waiting_for=waits.for_time("the control plane to be complete"), watch=())
+    return replace(action, waiting_for=waits.COMPLETE_CONTROL_PLANE, watch=())
 
 
 def _unknown_before(view: ClusterView, image: ImageInfo) -> list[str]:

@@ -213,8 +213,10 @@ class Rollout(Phase):
         for host in queue.to_reconnect:
             why = "control-plane hosts are about to restart"
             yield Action(self.name, RECONNECT, host.name, why=why, job=RECONNECT_JOB)
+        # The running spec is older than what some hosts have got already, so an update to it would take that back.
+        is_former_spec = view.state.ran.in_force
         for host, waiting_for in queue.choose():
-            yield self._first_action(view, host, waiting_for)
+            yield self._first_action(view, host, waits.COMPLETE_CONTROL_PLANE if is_former_spec else waiting_for)
 
     def _first_action(self, view: ClusterView, host: HostView, waiting_for: Wait | None) -> Action:
         """Return the action with which the update of a host begins."""

@@ -10,6 +10,7 @@ __all__ = ["OWN_HOST", "for_connection", "for_health", "for_person", "for_step",
 
 CLUSTER_IMAGES = for_step("the cluster images", PULL_IMAGES)
 AUTHORITIES = for_step("the CAs", "certificate-authorities")
+COMPLETE_CONTROL_PLANE = for_time("the control plane to be complete")
 ETCD = for_health("etcd to answer")
 RESTORE = for_step("the restore of etcd to end", ETCD_RESTORE)
 ITS_ANSWER = for_connection("it to answer", OWN_HOST)
