@@ -42,7 +42,7 @@ from sealcluster.rules.handover import requests_for_operator
 from sealcluster.rules.host_removal import what_is_left
 from sealcluster.rules.self_management import operator_entry
 from sealcluster.status.builder import History
-from sealcluster.status.outcome import ended_power_request, power_result
+from sealcluster.status.outcome import ended_power_request, power_result, undone_request
 from sealcluster.status.preflight_report import all_checks, dumps
 from sealcluster.status.requests import requests
 
@@ -100,7 +100,10 @@ def _end(context: Context, command: str, records: Records, report: Report, wait:
     if command == "run" and report.ready:
         print_message("before you use the cluster in production, follow the checklist in docs/production.md")
     switched = ended_power_request(requests(report.view), asked)
-    has_succeeded = report.ready if switched is None else power_result(switched)[1]
+    undone = undone_request(requests(report.view), asked) if report.ready and switched is None else ""
+    if undone:
+        print_message(undone, "when the cause is gone, run the same command again")
+    has_succeeded = report.ready and not undone if switched is None else power_result(switched)[1]
     if operator_entry(report.view.spec) is None or report.view.deleting:
         raise typer.Exit(0 if has_succeeded else errors.BLOCKED)
     from sealcluster.cli.self_managed import access, transfer  # noqa: PLC0415 - the client is slow to load; most commands need none
@@ -112,11 +115,11 @@ def _end(context: Context, command: str, records: Records, report: Report, wait:
             raise TransientError(f"handing over {records.name}: another command has just changed it", remedy="run the same command again")
         transfer.hand_over(context, records)
     operator = access.remote_operator(context, records)
-    if switched is not None:
+    if switched is not None or undone:
         raise typer.Exit(0 if has_succeeded else errors.BLOCKED)
     if (unserved := requests_for_operator(asked)) and not report.ready:
         operator.annotate(unserved, wait)
-    raise typer.Exit(operator.follow({}, wait.timeout_seconds, Format.TEXT))
+    raise typer.Exit(operator.follow({} if report.ready else unserved, wait.timeout_seconds, Format.TEXT))
 
 
 def check_request(context: Context, records: Records, before: SealCluster | None, request: Request, wait: WaitOptions) -> None:

@@ -94,7 +94,7 @@ def make_status(
         snapshots=_snapshots(report),
         backups=_backups(report.view.backups),
         backup_signing_key=public_key(view.pki) if view.pki is not None and view.spec.etcd.backup is not None else None,
-        requests=requests(view) or None,
+        requests=requests(view, before.requests or ()) or None,
         clusterfile=_clusterfile(report) or before.clusterfile,
         last_handled_retry_at=_retry(view.annotations.get(RETRY_ANNOTATION)),
     )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from sealcluster.api import (
@@ -17,6 +17,7 @@ from sealcluster.api import (
 from sealcluster.api.conditions import Reason
 from sealcluster.api.reasons.catalog import CATALOGUE, Nature
 from sealcluster.api.status import Condition
+from sealcluster.core.requests import REQUESTS, UNLESS_RUNNING
 from sealcluster.status.conditions import shorten
 from sealcluster.status.requests import LONGEST
 
@@ -66,8 +67,26 @@ def patience(status: SealClusterStatus, asked: Mapping[str, str], settling: floa
         return STOPPED_FOR
     if not is_ready(status):
         return settling
-    ours = (request for request in status.requests or () if asked.get(request.annotation) == request.value)
-    return None if any(request.state in (RequestState.WAITING, RequestState.RUNNING) for request in ours) else 0.0
+    ours = (request for request in status.requests or () if _serves(request, asked))
+    # A running request has a message only if its result cannot be observed, and no work of the operator changes that.
+    return None if any(r.state is RequestState.WAITING or (r.state is RequestState.RUNNING and not r.message) for r in ours) else 0.0
+
+
+def _serves(request: RequestStatus, asked: Mapping[str, str]) -> bool:
+    """Return True if this request is one of the command's, or a rotation that it has joined."""
+    value = asked.get(request.annotation, "")
+    return request.value == shorten(value, LONGEST) or value.endswith(UNLESS_RUNNING)
+
+
+def undone_request(requests: Sequence[RequestStatus] | None, asked: Mapping[str, str]) -> str:
+    """Return why a command has failed although the cluster is Ready; empty if all its requests are done."""
+    for annotation in filter(asked.get, REQUESTS) if requests else ():  # an operator of an earlier release lists none
+        ours = [request for request in requests or () if request.annotation == annotation and _serves(request, asked)]
+        if not ours:
+            return f"the request {annotation} was not carried out: another value has taken its place"
+        if ours[-1].state is not RequestState.DONE:
+            return f"the request {annotation} is not done: {ours[-1].message or ours[-1].state.lower()}"
+    return ""
 
 
 def unfinished_request(status: SealClusterStatus, annotations: Mapping[str, str], annotation: str, phase: str) -> str:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from sealcluster.api import (
     POWER_ANNOTATION,
     RESTORE_ANNOTATION,
     ROTATE_AUTHORITIES_ANNOTATION,
     ROTATE_ENCRYPTION_KEY_ANNOTATION,
+    SNAPSHOT_ANNOTATION,
     RequestState,
     RequestStatus,
 )
@@ -17,6 +18,7 @@ from sealcluster.core.requests import REQUESTS, latest, refusal_of
 from sealcluster.core.state import Step
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.certificates import hosts_with_old_authorities
+from sealcluster.rules.etcd.restore import control_plane_on_record
 from sealcluster.rules.etcd.snapshots import open_request
 from sealcluster.rules.requests import requested
 from sealcluster.status.conditions import shorten
@@ -24,20 +26,35 @@ from sealcluster.status.conditions import shorten
 LONGEST = 256
 
 
-def requests(view: ClusterView) -> tuple[RequestStatus, ...]:
-    """For each annotation: the latest value that began something, then its present value if that has not."""
-    return tuple(entry for annotation in REQUESTS for entry in _entries(view, annotation))
+def requests(view: ClusterView, before: Sequence[RequestStatus] = ()) -> tuple[RequestStatus, ...]:
+    """For each annotation: the latest value that began something, then its present value if that has not.
+
+    A request is done once its result is observed. `before` has those for which that was so in an earlier pass.
+    """
+    return tuple(entry for annotation in REQUESTS for entry in _entries(view, annotation, before))
 
 
-def _entries(view: ClusterView, annotation: str) -> Iterator[RequestStatus]:
+def _entries(view: ClusterView, annotation: str, before: Sequence[RequestStatus]) -> Iterator[RequestStatus]:
     began, refusal = latest(view.state, annotation), refusal_of(view.state, view.annotations, annotation)
     if began and (refusal is None or refusal.value != began):
-        yield _entry(annotation, began, _state(view, annotation))
+        entry = _entry(annotation, began, _state(view, annotation))
+        if entry.state is RequestState.DONE and entry not in before and (names := _unobserved(view, annotation)):
+            entry = _entry(annotation, began, RequestState.RUNNING, f"its result cannot be observed on {names}")
+        yield entry
     why = refusal.why if refusal is not None else ""
     if waiting := requested(view, annotation):
         yield _entry(annotation, waiting, RequestState.WAITING, why)
     elif refusal is not None:
         yield _entry(annotation, refusal.value, RequestState.REFUSED, why)
+
+
+def _unobserved(view: ClusterView, annotation: str) -> str:
+    """Return the control-plane hosts that do not answer, if only they can tell the request's result."""
+    hosts = [host for host in control_plane_on_record(view) if host.facts is None and not host.leaving]
+    if annotation == SNAPSHOT_ANNOTATION:
+        return ", ".join(host.name for host in hosts if not host.maintenance and open_request(view, host))
+    # A host in maintenance counts here, because it would come back with the former CAs.
+    return ", ".join(host.name for host in hosts) if annotation == ROTATE_AUTHORITIES_ANNOTATION else ""
 
 
 def _state(view: ClusterView, annotation: str) -> RequestState:

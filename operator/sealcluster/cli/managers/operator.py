@@ -27,7 +27,7 @@ from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Refused
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.status.display import without_operator
-from sealcluster.status.outcome import cause_of, ended_power_request, has_seen, is_ready, patience, power_result
+from sealcluster.status.outcome import cause_of, ended_power_request, has_seen, is_ready, patience, power_result, undone_request
 
 INTERVAL = 2.0
 """Seconds between two reads of the SealCluster."""
@@ -133,6 +133,9 @@ class RemoteOperator:
             return 0 if is_done else errors.BLOCKED
         if is_ready(shown.status) and POWER_ANNOTATION in asked:
             print_message("another power request has replaced this one", goes_on)
+            return errors.BLOCKED
+        if is_ready(shown.status) and (undone := undone_request(shown.status.requests, asked)):
+            print_message(undone, goes_on)
             return errors.BLOCKED
         if is_ready(shown.status):
             count = len(shown.hosts)
