@@ -205,11 +205,8 @@ def _final_refusal(view: ClusterView) -> tuple[Problem, ...]:
     why = reason_for_final_refusal(view, RESTORE_ANNOTATION)
     if not why:
         return ()
-    if view.inside:
-        from_outside = restore_from_outside(view, view.annotations[RESTORE_ANNOTATION])
-        remedy = f"remove the annotation {RESTORE_ANNOTATION}, or {from_outside}"
-    else:
-        remedy = remedy_after_refusal(view, RESTORE_ANNOTATION)
+    request = view.annotations[RESTORE_ANNOTATION]
+    remedy = restore_from_outside(view, request) if view.inside else remedy_after_refusal(view, RESTORE_ANNOTATION)
     return (_request_problem(view, f"refused: {why}", remedy),)
 
 

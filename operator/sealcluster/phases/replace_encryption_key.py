@@ -56,13 +56,13 @@ class ReplaceEncryptionKey(Phase):
         new_key = view.state.encryption.key
         if not new_key and not requested(view, ROTATE_ENCRYPTION_KEY_ANNOTATION):
             return PhasePlan(problems=self._final_refusal(view))
-        names = key_names(view.pki.encryption) if view.pki.encryption else ()
-        why_not = _reason_to_refuse(view, names)
+        why_not = reason_to_refuse(view)
         if why_not is not None:
             withdrawal = f"remove the annotation {ROTATE_ENCRYPTION_KEY_ANNOTATION}"
             remedy = f"replace it by hand (docs/security.md), or {withdrawal}"
             actions = () if new_key else refuse(view, self.name, ROTATE_ENCRYPTION_KEY_ANNOTATION, why_not)
             return PhasePlan(actions, (self._problem(why_not, remedy),))
+        names = key_names(view.pki.encryption)
         if new_key not in names:
             return self._step(ADD, done=0, why="it was requested", waiting_for=view.first_unhealthy)
         wait = _reason_to_await_reload(view)
@@ -116,11 +116,11 @@ async def _record_begin(context: Context, view: ClusterView, new_key: str) -> No
     )
 
 
-def _reason_to_refuse(view: ClusterView, names: tuple[str, ...]) -> str | None:
-    """Return why SealCluster cannot replace the key, or None if it can. `names` are those of the stored keys."""
+def reason_to_refuse(view: ClusterView) -> str | None:
+    """Return why SealCluster cannot replace the key, or None if it can."""
     if not view.state.hardened:
         return "SealCluster did not configure this cluster to encrypt Secrets"
-    if not names:
+    if view.pki is None or not view.pki.encryption or not key_names(view.pki.encryption):
         return f"the Secret {view.name}-encryption was changed, and its first provider for Secrets has no keys"
     if version_numbers(view.running_version)[:2] < (1, RELOAD_SINCE):
         return f"API servers before v1.{RELOAD_SINCE} load new keys only when they restart"

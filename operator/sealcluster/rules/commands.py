@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
+
 from sealcluster.api import (
     ACKNOWLEDGE_DATA_ANNOTATION,
     ACKNOWLEDGE_LOST_ANNOTATION,
@@ -27,6 +29,23 @@ _COMMANDS = {
     TAKE_OVER_ANNOTATION: "take-over {name}",
 }
 """The command that stands for an annotation where no operator reads one."""
+
+
+class Offer(str):
+    """A remedy with the request that it proposes, as data. `status.remedies` withdraws it if that would be refused."""
+
+    annotations: Mapping[str, str]
+    removed: Sequence[str]
+    """Hosts that the request takes out of the spec."""
+    otherwise: str
+    """The remedy without the request."""
+
+
+def offer(text: str, annotations: Mapping[str, str], otherwise: str, removed: Sequence[str] = ()) -> Offer:
+    """Return the remedy with this text. Every remedy whose request can be refused must be made here."""
+    remedy = Offer(text)
+    remedy.annotations, remedy.removed, remedy.otherwise = annotations, removed, otherwise
+    return remedy
 
 
 def request_command(view: ClusterView, annotation: str, value: str) -> str:

@@ -17,7 +17,7 @@ from sealcluster.core.requests import is_served, unused_value, with_served
 from sealcluster.core.state import InventoryEntry, StateRecord
 from sealcluster.core.unknown import UNKNOWN, Answer, Unknown
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.commands import loss_command, removal_commands
+from sealcluster.rules.commands import loss_command, offer, removal_commands
 
 REMOVE_MEMBER = ActionType(
     "remove-member", "remove the etcd member of {subject}", Stops.MEMBER, permit=CLUSTER_WORK.also_during(Activity.REMOVAL)
@@ -238,7 +238,8 @@ def acknowledgement(view: ClusterView, *hosts: HostView) -> str:
 def down_host_remedy(view: ClusterView, host: HostView) -> str:
     """Return the remedy for a host of the spec that is down: bring it back, or remove it with the given commands."""
     commands = removal_commands(view, host.name, acknowledgement(view, host))
-    return f"bring {host.name} back or, if it is lost for good, remove it from spec.hosts: {commands}"
+    back = f"bring {host.name} back"
+    return offer(f"{back} or, if it is lost for good, remove it from spec.hosts: {commands}", {}, back, [host.name])
 
 
 def leftovers_problem(view: ClusterView, host: HostView, phase: str) -> Problem | None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from sealcluster.core import requests
 from sealcluster.core.plan import Action, ActionType, Stops
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.commands import request_command
+from sealcluster.rules.commands import offer, request_command
 
 REFUSE = ActionType("refuse", "record the refusal of a request", Stops.NOTHING)
 
@@ -39,4 +39,5 @@ def remedy_after_refusal(view: ClusterView, annotation: str) -> str:
     """Return the remedy for a request whose refusal is final."""
     value = requests.unused_value(view.state, annotation, view.annotations.get(annotation, ""))
     command = request_command(view, annotation, value)
-    return f"remove the annotation {annotation}, or remove the cause and ask again: {command}"
+    withdrawal = f"remove the annotation {annotation}"
+    return offer(f"{withdrawal}, or ask again: {command}", {annotation: value}, withdrawal)

@@ -32,6 +32,7 @@ from sealcluster.rules.names import PULL_IMAGES
 from sealcluster.rules.power.messages import explained_error
 from sealcluster.status.add_ons import add_on_statuses, network_add_on_starts
 from sealcluster.status.conditions import HEALTH, Assessment, Cause, first_failing, summarize
+from sealcluster.status.remedies import acceptable
 
 
 @dataclass(frozen=True, slots=True)
@@ -227,7 +228,8 @@ def all_problems(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[Pro
 
 def _with_remedy(view: ClusterView, problem: Problem) -> Problem:
     """Return the problem with its own remedy or that of its reason, written for the cluster's manager."""
-    return replace(problem, remedy=written_for(view.managed_by, problem.remedy or CATALOGUE[problem.reason].remedy))
+    remedy = acceptable(view, problem.remedy or CATALOGUE[problem.reason].remedy)
+    return replace(problem, remedy=written_for(view.managed_by, remedy))
 
 
 def _step(phases: Mapping[str, Phase], plans: Mapping[str, PhasePlan], running: Mapping[str, Action]) -> Step | None:

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
+from collections.abc import Sequence
 from typing import NamedTuple
 
-from sealcluster.api import RESTORE_ANNOTATION
+from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, RESTORE_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.facts import Snapshot
@@ -19,7 +19,7 @@ from sealcluster.core.requests import refusal_of, unused_value
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
-from sealcluster.rules.commands import restore_command
+from sealcluster.rules.commands import offer, restore_command
 from sealcluster.rules.etcd.health import members_without_host
 from sealcluster.rules.etcd.restore import (
     OWN_DATA,
@@ -38,8 +38,9 @@ RESTART_SECONDS = 120.0
 """The time that an API server gets to answer again after the update of its host."""
 LOST_AFTER = 300.0
 """Seconds without an answer after which the hosts that etcd needs for its quorum count as lost, not as rebooting."""
-BRING_BACK = "bring them back or, if they are lost for good"
-OTHER_SNAPSHOT = f"see `sealcluster snapshots` for what there is, or remove the annotation {RESTORE_ANNOTATION}"
+OR_LOST = "or, if they are lost for good"
+WITHDRAW = f"remove the annotation {RESTORE_ANNOTATION}"
+OTHER_SNAPSHOT = f"see `sealcluster snapshots` for what there is, or {WITHDRAW}"
 
 
 class Obstacle(NamedTuple):
@@ -77,7 +78,8 @@ def _operator_is_outside(view: ClusterView, request: str) -> Obstacle | None:
 
 def restore_from_outside(view: ClusterView, request: str) -> str:
     """Return the remedy for a restore of a cluster that manages itself."""
-    return f"do it with the command line: {restore_command(view, request)}"
+    text = f"{WITHDRAW}, or do it with the command line: {restore_command(view, request)}"
+    return offer(text, {RESTORE_ANNOTATION: request}, WITHDRAW)
 
 
 def _every_member_is_known(view: ClusterView, _request: str) -> Obstacle | None:
@@ -266,8 +268,6 @@ def lost_host_problems(view: ClusterView) -> tuple[Problem, ...]:
         remedy = _remedy_for_lost_hosts(view, lost, request)
     if not lost:
         return ()
-    if can_abort(view):
-        remedy = f"to start the control plane as it was, remove the annotation {RESTORE_ANNOTATION}; else {remedy}"
     text = f"restoring etcd from {request}: no answer from {', '.join(host.name for host in lost)}"
     return (Problem(Reason.RESTORE_FAILED, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True),)
 
@@ -280,11 +280,10 @@ def leaving_source_problems(view: ClusterView, source: HostView) -> tuple[Proble
     text = f"restoring etcd from {request}: it does not run on {source.name}, which leaves the cluster"
     _, revision = parse_request(request)
     other = _other_snapshot(view, revision)
-    if other is None:
-        remedy = f"repair etcd on {source.name}"
-    else:
-        command = restore_command(view, unused_value(view.state, RESTORE_ANNOTATION, other))
-        remedy = f"restore another snapshot: {command}"
+    remedy = f"repair etcd on {source.name}"
+    if other is not None:
+        other = unused_value(view.state, RESTORE_ANNOTATION, other)
+        remedy = offer(f"restore another snapshot: {restore_command(view, other)}", {RESTORE_ANNOTATION: other}, remedy)
     return (Problem(Reason.RESTORE_FAILED, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True),)
 
 
@@ -301,7 +300,7 @@ def _lost_hosts(view: ClusterView, patience: float = LOST_AFTER) -> list[HostVie
     return lost
 
 
-def _remedy_with_other_snapshot(view: ClusterView, lost: Iterable[HostView], revision: float = math.inf) -> str:
+def _remedy_with_other_snapshot(view: ClusterView, lost: Sequence[HostView], revision: float = math.inf) -> str:
     """Return the remedy that restores the best data left: a snapshot, else a member's own data, else a backup.
 
     A snapshot up to `revision` is preferred.
@@ -313,7 +312,7 @@ def _remedy_with_other_snapshot(view: ClusterView, lost: Iterable[HostView], rev
     if survivor is not None:
         return _remedy_with_new_request(view, lost, f"{survivor.name}/{OWN_DATA}")
     command = "sealcluster recover BACKUP --identity FILE --rebuild"
-    return f"{BRING_BACK}, build the control plane again from a backup: {command}"
+    return f"{_bring_back(view)} {OR_LOST}, build the control plane again from a backup: {command}"
 
 
 def _best_survivor(view: ClusterView) -> HostView | None:
@@ -348,16 +347,23 @@ def _other_snapshot(view: ClusterView, revision: float) -> str | None:
     return f"{name}/{number}"
 
 
-def _remedy_with_new_request(view: ClusterView, lost: Iterable[HostView], request: str) -> str:
+def _remedy_with_new_request(view: ClusterView, lost: Sequence[HostView], request: str) -> str:
     """Return `_remedy_for_lost_hosts` with a spelling of the request that was not served yet."""
     return _remedy_for_lost_hosts(view, lost, unused_value(view.state, RESTORE_ANNOTATION, request))
 
 
-def _remedy_for_lost_hosts(view: ClusterView, lost: Iterable[HostView], request: str) -> str:
+def _remedy_for_lost_hosts(view: ClusterView, lost: Sequence[HostView], request: str) -> str:
     """Return the remedy that acknowledges these hosts as lost and restores etcd without them."""
-    command = restore_command(view, request, acknowledgement(view, *lost))
+    annotations = {RESTORE_ANNOTATION: request, ACKNOWLEDGE_LOST_ANNOTATION: acknowledgement(view, *lost)}
+    command = restore_command(view, request, annotations[ACKNOWLEDGE_LOST_ANNOTATION])
     host, revision = parse_request(request)
     what = "a snapshot" if revision else f"etcd from the data of {host}, which lack any writes that it had not applied"
     # `sealcluster restore` removes them itself.
     removal = "remove them from spec.hosts and " if view.managed_by is ManagedBy.OUTSIDE_OPERATOR else ""
-    return f"{BRING_BACK}, {removal}restore {what}: {command}"
+    back = _bring_back(view)
+    return offer(f"{back} {OR_LOST}, {removal}restore {what}: {command}", annotations, back, [each.name for each in lost])
+
+
+def _bring_back(view: ClusterView) -> str:
+    """Return the remedies for lost hosts that lose no data."""
+    return f"to start the control plane as it was, {WITHDRAW}; else bring them back" if can_abort(view) else "bring them back"

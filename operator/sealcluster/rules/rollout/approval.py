@@ -19,7 +19,7 @@ from sealcluster.core.requests import is_approved, unused_value
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
-from sealcluster.rules.commands import request_command
+from sealcluster.rules.commands import offer, request_command
 from sealcluster.rules.kubernetes_versions import snapshot_from
 from sealcluster.rules.rollout.operating_system import task_text
 
@@ -85,7 +85,8 @@ def missing_restore(view: ClusterView, phase: str) -> Problem:
     )
     request = unused_value(view.state, RESTORE_ANNOTATION, f"{host}/{snapshot.revision}")
     command = request_command(view, RESTORE_ANNOTATION, request)
-    remedy = f"to restore it: {command}; to lose nothing, set spec.images to an image of {running} or newer"
+    forward = f"to lose nothing, set spec.images to an image of {running} or newer"
+    remedy = offer(f"to restore it: {command}; {forward}", {RESTORE_ANNOTATION: request}, forward)
     return Problem(Reason.AWAITING_RESTORE, text, phase=phase, remedy=remedy, cluster=True)
 
 
