@@ -156,6 +156,9 @@ sim: $(STAMP) ## simulated creations and upgrades with faults, and overlapping o
 sim-managers: $(STAMP) ## two state directories, kubectl, outages, take-backs and handovers: make sim-managers SEED=1 RUNS=200
 	SEALCLUSTER_SEEDS=$(SEED):$(RUNS) $(BIN)/pytest -q -n $(JOBS) tests/unit/cli/test_two_directories.py
 
+sim-paths: $(STAMP) ## random edits must end like a new cluster: make sim-paths SEED=1 RUNS=200
+	$(BIN)/python -m simulator.paths --seed $(SEED) --runs $(RUNS)
+
 sim-edits: $(STAMP) ## random edits, machine faults and operator faults: make sim-edits EDITS=200
 	SEALCLUSTER_EDITS=$(EDITS) $(BIN)/pytest -q --timeout 36000 tests/sim/scaling/test_random_edits.py
 
@@ -208,4 +211,4 @@ screens: $(STAMP) ## run the demo and record what commands print, for the pictur
 	@$(BIN)/python hack/demo/record.py
 	$(BIN)/python hack/gen_screens.py
 
-.PHONY: help bench-scale sim-managers sim-edits image release image-lock setup check check-code check-sample audit fuzz test test-full test-programs test-unit test-sim test-integration test-e2e-core e2e sim chaos conformance bench format docs screens crd lab-up lab-down plane-up plane-down demo demo-down
+.PHONY: help bench-scale sim-managers sim-paths sim-edits image release image-lock setup check check-code check-sample audit fuzz test test-full test-programs test-unit test-sim test-integration test-e2e-core e2e sim chaos conformance bench format docs screens crd lab-up lab-down plane-up plane-down demo demo-down

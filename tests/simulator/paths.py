@@ -27,7 +27,6 @@ from simulator.model import bmcs, catalog
 from simulator.model.images import CNI, ROOTFS
 from simulator.model.kubelet import UNKNOWN_GATE
 from simulator.model.machine import Machine
-from simulator.model.restart_ops import RESTARTING
 from simulator.remedy_checks import refused_remedies
 from simulator.scenarios import tends_registry
 from simulator.simulation import Simulation
@@ -58,7 +57,6 @@ EXCEPTIONS = (
     Allowed(r"\w+/(file|mode)/.*/etc/kubeadm-init\.yaml(/.*)?", (), "it shows how the cluster was created, and nothing reads it again"),
     Allowed(r"\w+/(file|mode)/.*/rootfs/etc/registry_htpasswd", (), "it is written anew for each run of the script that reads it"),
     Allowed(r"\w+/file/var/lib/etcd/member", (), "a member gets a new ID each time that it joins"),
-    Allowed(rf"\w+/file{RESTARTING}", (), "it only tells when the API server last stopped for a restart"),
     Allowed(r"api/object/(CustomResourceDefinition|PersistentVolumeClaim) .*", ("images[].ref",), "an update deletes no CRD and no PVC"),
     Allowed(r"\w+/registry/.*/tags/v1\.34\.4/.*", ("images[].ref",), "a rollback and the snapshots need the former images"),
     Allowed(r"\w+/image/.*", (), "the kubelet's garbage collection deletes unused container images"),

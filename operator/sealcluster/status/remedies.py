@@ -1,8 +1,5 @@
 """Keeps a remedy only if its request would be accepted now. The rules that judge real requests decide. Pure."""
 
-from __future__ import annotations
-
-from collections.abc import Collection, Mapping
 from dataclasses import replace
 
 from sealcluster.api import RESTORE_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION
@@ -19,24 +16,16 @@ def acceptable(view: ClusterView, remedy: str) -> str:
     """Return the remedy, or what else helps and why its request would be refused."""
     if not isinstance(remedy, Offer):
         return remedy
-    why = refusal(view, remedy.annotations, remedy.removed)
-    return remedy if why is None else f"{remedy.otherwise}; {why}"
-
-
-def refusal(view: ClusterView, annotations: Mapping[str, str], removed: Collection[str]) -> str | None:
-    """Return why these annotations would be refused together with the removal of these hosts, or None."""
-    spec = view.spec.model_copy(update={"hosts": tuple(host for host in view.spec.hosts if host.name not in removed)})
+    spec = view.spec.model_copy(update={"hosts": tuple(host for host in view.spec.hosts if host.name not in remedy.removed)})
     if spec.hosts != view.spec.hosts:
         errors = [f"spec.{rule.field}: {rule.message}" for rule in spec.rules if not rule.holds(spec)] or validate(spec)
         if errors:
-            return f"a spec without {', '.join(removed)} would be refused ({errors[0]})"
-    hosts = {name: replace(host, spec=None) if name in removed else host for name, host in view.hosts.items()}
+            return f"{remedy.otherwise}; a spec without {', '.join(remedy.removed)} would be refused ({errors[0]})"
+    hosts = {name: replace(host, spec=None) if name in remedy.removed else host for name, host in view.hosts.items()}
     # Remedies send the users of a self-managed cluster to the command line, whose rules do not differ otherwise.
-    then = replace(view, spec=spec, hosts=hosts, annotations={**view.annotations, **annotations}, managed_by=ManagedBy.COMMAND_LINE)
-    restore = annotations.get(RESTORE_ANNOTATION)
+    then = replace(view, spec=spec, hosts=hosts, annotations={**view.annotations, **remedy.annotations}, managed_by=ManagedBy.COMMAND_LINE)
+    restore = remedy.annotations.get(RESTORE_ANNOTATION)
     is_new = restore != latest(view.state, RESTORE_ANNOTATION)  # one that has begun is not judged again
     if restore and is_new and (found := obstacle(then, restore)):
-        return f"a restore would be refused now ({found.why})"
-    if ROTATE_ENCRYPTION_KEY_ANNOTATION in annotations and reason_to_refuse(then):
-        return "a new request would be refused too"
-    return None
+        return f"{remedy.otherwise}; a restore would be refused now ({found.why})"
+    return remedy.otherwise if ROTATE_ENCRYPTION_KEY_ANNOTATION in remedy.annotations and reason_to_refuse(then) else remedy

@@ -568,7 +568,7 @@ def delete_cluster_data(run: Execution) -> None:
     machine.units.stop("kubelet", run.now)
     machine.files.remove(KUBERNETES)
     machine.files.remove(ETCD_DATA)
-    for directory in (KUBELET, KUBEADM_PATCHES, kubelet.FORMER):
+    for directory in (KUBELET, KUBEADM_PATCHES, kubelet.FORMER, RESTARTING):
         machine.files.remove(directory)
     machine.manifest_copies, machine.healthy_manifests, machine.previous_manifests = {}, {}, {}
     if kube is not None and had_quorum and not kube.etcd.quorum() and not run.model.may_lose_quorum(kube):
