@@ -127,8 +127,10 @@ def test_a_refused_rotation_of_the_key_does_not_begin_hours_later():
         keys = sim.management.pki
         await restart(sim, lambda record: replace(record, hardened=False))
         annotate(sim, {ROTATE_ENCRYPTION_KEY_ANNOTATION: "1"})
-        await stalled(sim, "ask again")
+        await stalled(sim, f"encrypt Secrets; remove the annotation {ROTATE_ENCRYPTION_KEY_ANNOTATION}")
+        assert "ask again" not in sim.last.problems[0].remedy
         await restart(sim, lambda record: replace(record, hardened=True))
+        await stalled(sim, "ask again")
         await asyncio.sleep(10 * MINUTE)
         assert sim.management.pki == keys
         assert shown(sim, ROTATE_ENCRYPTION_KEY_ANNOTATION) == [("1", "Refused")]
