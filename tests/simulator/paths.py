@@ -162,7 +162,7 @@ async def _states(
     sim.on_report = partial(_check, sim)
     _provide(sim)
     sim.start()
-    states = {}
+    states: dict[str, Mapping[str, Any]] = {}
     step = "new"
     try:
         states[step] = state_of(sim, await _settled(sim))

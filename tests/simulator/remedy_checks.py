@@ -11,7 +11,8 @@ from pydantic import ValidationError
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, RESTORE_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION, SealClusterSpec
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.api.validation.spec import validate
-from sealcluster.core.requests import REQUESTS, is_served, latest
+from sealcluster.core.activities import running_restore
+from sealcluster.core.requests import REQUESTS, is_served
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.etcd_restore import EtcdRestore
 from sealcluster.phases.replace_encryption_key import ReplaceEncryptionKey
@@ -53,7 +54,7 @@ def _refusal(view: ClusterView, asked: dict[str, str]) -> str:
     manager = ManagedBy.COMMAND_LINE if view.inside else view.managed_by  # the remedy begins with a take-back
     then = replace(view, spec=spec, hosts=hosts, annotations={**view.annotations, **asked}, managed_by=manager)
     for annotation, value in asked.items():
-        is_spent = is_served(view.state, annotation, value) and value != latest(view.state, annotation)
+        is_spent = is_served(view.state, annotation, value) and value != running_restore(view.state)
         if annotation in REQUESTS and is_spent:
             return f"{value} was served before"
         actions = _JUDGES[annotation].plan(then).actions if annotation in _JUDGES else ()

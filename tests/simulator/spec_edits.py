@@ -265,11 +265,11 @@ def _set(document: dict[str, Any], change: Change) -> None:
 
 def draw(rng: random.Random, spec: SealClusterSpec, paths: Sequence[str]) -> list[Change]:
     """Return a change for each of these paths, except for those that would make the spec invalid."""
+    names = {"hosts[]": [host.name for host in spec.hosts], "images[]": [image.name for image in spec.images]}
     changes: list[Change] = []
     for path in paths:
         value = rng.choice(choices()[path])
-        entries = {"hosts[]": spec.hosts, "images[]": spec.images}.get(path.partition(".")[0], ()) if "." in path else ()
-        entry = rng.choice([str(each.name) for each in entries] or [""])
+        entry = rng.choice(names.get(path.partition(".")[0], [""]) if "." in path else [""])
         change = Change(path, value.value, value.entry) if isinstance(value, Of) else Change(path, value, entry)
         if is_valid(spec, [*changes, change]):
             changes.append(change)

@@ -5,7 +5,7 @@ from dataclasses import replace
 from sealcluster.api import RESTORE_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.api.validation.spec import validate
-from sealcluster.core.requests import latest
+from sealcluster.core.activities import running_restore
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.replace_encryption_key import reason_to_refuse
 from sealcluster.rules.commands import Offer
@@ -25,7 +25,7 @@ def acceptable(view: ClusterView, remedy: str) -> str:
     # Remedies send the users of a self-managed cluster to the command line, whose rules do not differ otherwise.
     then = replace(view, spec=spec, hosts=hosts, annotations={**view.annotations, **remedy.annotations}, managed_by=ManagedBy.COMMAND_LINE)
     restore = remedy.annotations.get(RESTORE_ANNOTATION)
-    is_new = restore != latest(view.state, RESTORE_ANNOTATION)  # one that has begun is not judged again
+    is_new = restore != running_restore(view.state)  # one that has begun is not judged again
     if restore and is_new and (found := obstacle(then, restore)):
         return f"{remedy.otherwise}; a restore would be refused now ({found.why})"
     return remedy.otherwise if ROTATE_ENCRYPTION_KEY_ANNOTATION in remedy.annotations and reason_to_refuse(then) else remedy

@@ -52,7 +52,7 @@ def _unobserved(view: ClusterView, annotation: str) -> str:
     """Return the control-plane hosts that do not answer, if only they can tell the request's result."""
     hosts = [host for host in control_plane_on_record(view) if host.facts is None and not host.leaving]
     if annotation == SNAPSHOT_ANNOTATION:
-        return ", ".join(host.name for host in hosts if not host.maintenance and open_request(view, host))
+        return ", ".join(host.name for host in hosts if not host.set_aside and open_request(view, host))
     # A host in maintenance counts here, because it would come back with the former CAs.
     return ", ".join(host.name for host in hosts) if annotation == ROTATE_AUTHORITIES_ANNOTATION else ""
 

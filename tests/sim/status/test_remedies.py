@@ -58,7 +58,7 @@ def test_no_removal_is_proposed_after_which_the_spec_is_invalid():
     async def scenario(sim):
         await sim.settled()
         refused = watched(sim)
-        assert "a spec without m2, m3 would be refused (spec.hosts: sets too many" in await lose_two_beside_maintenance(sim)
+        assert "a spec without m2, m3 would be refused (spec.hosts: puts too many" in await lose_two_beside_maintenance(sim)
         sim.submit(SPEC)
         await stalled(sim, f"{RESTORE_ANNOTATION}=m1/data")
         assert refused == []
@@ -73,7 +73,7 @@ def test_the_simulation_notices_a_remedy_that_nothing_has_judged(monkeypatch):
     async def scenario(sim):
         await sim.settled()
         await lose_two_beside_maintenance(sim)
-        assert "sets too many control-plane hosts aside" in next(refused_remedies(sim.last))
+        assert "too many control-plane hosts into maintenance" in next(refused_remedies(sim.last))
 
     simulate(SPEC, scenario)
 

@@ -2,8 +2,10 @@
 
 import pytest
 
+from sealcluster.cli import errors
 from sealcluster.cli.state.records import Records
 from sealcluster.core.authorities import replaced, rotating
+from sealcluster.status import requests
 
 pytestmark = pytest.mark.scenarios
 
@@ -35,3 +37,13 @@ def test_after_a_leak_it_is_one_command(cli):
     assert ended.code == 0, ended.err
     assert not rotating(authorities(cli))
     assert authorities(cli).ca[1] != before.ca[1]
+
+
+@pytest.mark.thorough
+def test_the_command_fails_in_a_ready_cluster_if_its_result_cannot_be_observed(cli, monkeypatch):
+    cli.machines("a")
+    assert cli.run(masters="10.0.0.11").code == 0
+    monkeypatch.setattr(requests, "_unobserved", lambda _view, _annotation: "default-m1")
+    ended = cli("rotate-authorities", "--retire", "--yes")
+    assert ended.code == errors.BLOCKED
+    assert "is not done: its result cannot be observed on default-m1" in ended.err
