@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 
 from sealcluster.core.deliveries import NamedImages
 from sealcluster.core.evidence import Evidence
-from sealcluster.core.facts import Backup, ClusterFacts, CrowdedDns, DeprecatedApi, HostFacts, ServingRequest, Snapshot
+from sealcluster.core.facts import Backup, ClusterFacts, CrowdedDns, DeprecatedApi, HostFacts, LeaderLease, ServingRequest, Snapshot
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
 from sealcluster.core.network_facts import NetworkObjects
@@ -353,6 +353,12 @@ class _CountedWorkload:
 
     async def network_objects(self) -> NetworkObjects:
         return await self._effects.read(self._inner.network_objects)
+
+    async def leader_leases(self) -> Mapping[str, LeaderLease]:
+        return await self._effects.read(self._inner.leader_leases)
+
+    async def lease_refusal(self, name: str) -> str:
+        return await self._effects.read(lambda: self._inner.lease_refusal(name))
 
     async def kubeadm_version(self) -> str:
         return await self._effects.read(self._inner.kubeadm_version)

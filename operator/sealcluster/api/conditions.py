@@ -137,6 +137,7 @@ class Reason(StrEnum):
 
     # WorkersReady, EndpointReachable
     NODES_NOT_READY = "NodesNotReady"
+    HOST_UNHEALTHY = "HostUnhealthy"
     NODE_PRESSURE = "NodePressure"
     SETTINGS_FAILED = "SettingsFailed"
     TASK_FAILED = "TaskFailed"

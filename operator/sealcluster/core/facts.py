@@ -287,6 +287,20 @@ class HostFacts:
     """True if another line of /etc/hosts gives a name of our block another address. False while the block is of a release that tolerated that."""
     units: Mapping[str, str] = field(default_factory=dict)
     """ActiveState of the requested units (``active``, ``inactive``, ``failed``, …). Units that do not exist are absent."""
+    unit_errors: Mapping[str, str] = field(default_factory=dict)
+    """The last error in the log of each unit that has failed, is starting, or does not listen; empty if it has logged none."""
+    runtime_silent: bool = False
+    """True if containerd has not listed a pod within seconds."""
+    unwritable: tuple[str, ...] = ()
+    """Data directories on a file system that refuses writes."""
+    registry_empty: bool = False
+    """True if `FactsQuery.registry` has no container image."""
+    pod_crashes: Mapping[str, str] = field(default_factory=dict)
+    """Exit code and last lines of those of `FactsQuery.static_pods` that have failed again after a restart."""
+    damaged_manifests: frozenset[str] = frozenset()
+    """File names of those of their manifests that are empty, cut off or have null bytes."""
+    own_elections: frozenset[str] = frozenset()
+    """File names of the manifests whose flags turn the leader election off, or name another Lease."""
     manifests: frozenset[str] = frozenset()
     """Names of the files in /etc/kubernetes/manifests."""
     static_pods: Mapping[str, StaticPod] = field(default_factory=dict)
@@ -361,6 +375,18 @@ class NodeFacts:
     """Those of its conditions ``DiskPressure``, ``MemoryPressure`` and ``PIDPressure`` that are True."""
     stale: bool = False
     """True if its kubelet has stopped reporting. One that reports NotReady still runs."""
+    why_unready: str = ""
+    """The message of its condition Ready, unless that is True."""
+
+
+@dataclass(frozen=True, slots=True)
+class LeaderLease:
+    """The Lease of the scheduler or of the controller manager."""
+
+    renewed: float
+    """Seconds since the epoch, by the clock of its holder."""
+    seconds: int
+    """How long it is valid."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -410,6 +436,8 @@ class ClusterFacts:
     """Names of the hosts whose own API server answers /readyz."""
     dns_ready: bool = False
     """True if at least one CoreDNS pod is Ready, or if the cluster has no CoreDNS Deployment."""
+    stale_leases: Mapping[str, str] = field(default_factory=dict)
+    """The components whose Lease nobody renews, each with the words with which the API server refuses that, if it does."""
     crowded_dns: CrowdedDns | None = None
     address_serves: bool = False
     """True if an API server answers /readyz at the control plane's own address."""

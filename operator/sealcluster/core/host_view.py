@@ -12,6 +12,7 @@ from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.plan import Problem
 from sealcluster.core.reuse import cached_property, with_clocks
 from sealcluster.core.state import InventoryEntry, Outage, Step
+from sealcluster.core.symptoms import Symptom
 
 if TYPE_CHECKING:
     from sealcluster.api import Host
@@ -59,6 +60,8 @@ class HostView:
     An operator that restarts begins at 0."""
     etcd_down_for: float = field(default=0.0, compare=False)
     """Seconds between the first and the last observation in a row that found no healthy etcd member on the host."""
+    symptoms: tuple[Symptom, ...] = ()
+    """The tests that it has failed for `LASTING` seconds, or ever since this process first observed it."""
     node_missing: int = 0
     """Observations in a row in which the host was joined and the cluster's API had no Node of its name."""
     node_missing_for: float = field(default=0.0, compare=False)

@@ -108,7 +108,7 @@ class DriftedFile:
     path: str
     part: str
     missing: bool
-    """True if it is absent, or a program that is empty or not executable. Otherwise it has another content."""
+    """True if it is absent, an empty unit, or a program that is empty or not executable. Otherwise it has another content."""
     source: str = ""
     """The path of an intact copy on the host; empty if there is none."""
     mode: int = 0o644

@@ -13,6 +13,7 @@ from sealcluster.core.key_files import SIGNING_FILES
 from sealcluster.core.needs import USUAL, Needs, needs_of
 from sealcluster.core.network_facts import NetworkQuery
 from sealcluster.core.ports import FactsQuery
+from sealcluster.core.symptoms import STATIC_PODS
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
 from sealcluster.rules.encryption import foreign_key_file
@@ -36,6 +37,8 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
         files=_key_files(known) if has_etcd else (),
         directories=spec.kubeadm.patch_directories,
         rootfs=paths.rootfs(known.desired.name) if in_inventory else "",
+        registry=paths.registry_tree(known.desired.name) if in_inventory else "",
+        static_pods=tuple(zip(STATIC_PODS, (2379, int(spec.endpoint.port), 10257, 10259), strict=True)) if has_etcd else (),
         etcd=has_etcd,
         certificates=in_inventory and host.is_control_plane,
         probe=(*_control_plane_targets(known, host), *_joining_targets(known, host), *_endpoint_targets(known, host)),

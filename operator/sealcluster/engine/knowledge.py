@@ -257,6 +257,8 @@ def _same_host(seen: Observation, host: HostView) -> bool:
     """Return True if the last observation of a host says the same as its view."""
     if seen.facts is None or host.facts is None or seen.facts is host.facts:
         return (seen.facts, seen.error, seen.failures) == (host.facts, host.error, host.failures)
+    if seen.lasting_symptoms != host.symptoms:
+        return False
     return replace(seen.facts, skew=host.facts.skew) == host.facts  # every measurement of the skew differs a little
 
 
@@ -284,6 +286,7 @@ def _host_view(known: Knowledge, name: str, now: float) -> HostView:
         unreachable_for=now - observation.unreachable_since if observation.error is not None else 0.0,
         unchanged_for={manifest: last - first for manifest, (_, first, last) in observation.manifests.items()},
         etcd_down_for=etcd_down_for,
+        symptoms=observation.lasting_symptoms,
         node_missing=observation.node_missing,
         node_missing_for=now - observation.node_missing_since if observation.node_missing else 0.0,
         node_replaced=observation.node_replaced,

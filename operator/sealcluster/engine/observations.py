@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from sealcluster.core.facts import HostFacts, NodeFacts
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.plan import Problem
+from sealcluster.core.symptoms import LASTING, Symptom, symptoms
 from sealcluster.engine.async_utils import monotonic
 
 NODE_GRACE = 40.0
@@ -70,6 +71,24 @@ class Observation:
     """
     etcd_down: tuple[float, float] | None = None
     """When the host was first and last observed without a healthy etcd member; None if it has one or is unreachable."""
+    symptoms: Mapping[Symptom, float] | None = None
+    """When each symptom of the last observation was first seen. None before the first observation."""
+
+    @property
+    def lasting_symptoms(self) -> tuple[Symptom, ...]:
+        """The symptoms that every observation has shown for `LASTING` seconds."""
+        return tuple(symptom for symptom, since in (self.symptoms or {}).items() if self.facts_at - since >= LASTING)
+
+    def track_symptoms(self, now: float) -> None:
+        """Update `symptoms` from the facts that were observed at `now`.
+
+        Those of the first observation count at once: a command may not look again, and a new operator must not call a sick host Ready.
+        """
+        found = symptoms(self.facts) if self.facts is not None and self._boot_and_join() is not None else ()
+        if self.symptoms is None:
+            self.symptoms = dict.fromkeys(found, float("-inf"))
+        else:
+            self.symptoms = {symptom: self.symptoms.get(symptom, now) for symptom in found}
 
     def end_backoff(self) -> None:
         """Let the next observation try an unreachable host, unless that has failed this very moment."""

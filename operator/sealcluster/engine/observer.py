@@ -289,6 +289,7 @@ class Observer(Knowledge):
         observation.failures = 0
         observation.retry_at = 0.0
         observation.track_pods(now)
+        observation.track_symptoms(now)
 
     async def _catch_up(self, name: str, facts: HostFacts, host_key: str) -> None:
         """Record what a host of ours shows and recovered records lack: its fencing number and its identity."""
@@ -325,6 +326,7 @@ class Observer(Knowledge):
         observation.facts = None
         self.network.saw_host(name, None, None, now)
         observation.track_pods(now)
+        observation.track_symptoms(now)
 
     def check_certificates(self) -> None:
         """Compare the observed certificates of all hosts with the policy again."""

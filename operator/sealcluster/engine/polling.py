@@ -28,6 +28,8 @@ HEALTH = 15.0
 """Seconds between observations of the nodes and API servers of a finished cluster."""
 REPAIR = 15.0
 """Seconds between observations of hosts that a person may be repairing: refused credentials, failed preflight."""
+RETEST = 10.0
+"""Seconds between observations of a host that has failed a test."""
 FULL_PACE = 500
 """Number of hosts in one process from which idle clusters are observed less often."""
 RECORDS_ROUNDS = 5
@@ -152,9 +154,10 @@ class Polling:
             self._background.observe_cluster()
 
     def _hosts_to_probe(self, now: float) -> set[str]:
-        """Return the hosts that are to probe the pod network now. Ready waits for that, so housekeeping does not postpone it."""
+        """Return the hosts that are to probe the pod network now, or to repeat a failed test. Housekeeping does not postpone that."""
         changing = {action.host for action in self._scheduler.changing.values()}
-        return set(self._observer.network.hosts_to_observe(now)) - changing
+        suspects = {name for name, seen in self._observer.observations.items() if seen.symptoms and now - seen.observed_at >= RETEST}
+        return suspects.union(self._observer.network.hosts_to_observe(now)) - changing
 
     def _records_due(self, view: ClusterView) -> bool:
         """Count a round of an idle cluster, and return True if its records are to be read in this round.

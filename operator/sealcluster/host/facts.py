@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import binascii
 import re
+from collections.abc import Callable
 
 from sealcluster.api.hosts import MAX_KUBELET_SETTINGS
 from sealcluster.api.scalars import is_ipv4
@@ -25,6 +26,9 @@ _NOT_IN_IDS = re.compile(r"[^0-9A-Za-z-]")
 """Characters to replace in machine and boot ids. These ids appear in commands that users paste into a shell."""
 _SHARED_CHASSIS = ("25", "28", "29")
 """SMBIOS' chassis types for several machines: multi-system chassis, blade, and blade enclosure."""
+_ERROR = re.compile(r"^([EF][0-9]{4} |panic: |containerd: |[Ee]rror)|level=(error|fatal)")
+_TIMESTAMP = re.compile(r'^([IWEF][0-9]{4} [^\]]*\] |time="[^"]*" )')
+"""The start of a line of klog or logrus. With it, the status would change at every restart."""
 
 MAX_NAME = 253
 MAX_WORD = 64
@@ -44,6 +48,8 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
         "DIRECTORIES": [path for path in query.directories if path.isprintable()],  # users write them, and each must be one line
         "PROBE": [*(f"{address} {port}" for address, port in query.probe), *(" ".join(map(str, balancer)) for balancer in query.balancers)],
         "NETWORK": probe_lines(query.network),
+        "STATIC_PODS": [f"{name} {port:04X}" for name, port in query.static_pods],
+        "REGISTRY": query.registry,
         "PORTS": " ".join(f"{port:04X}" for port in query.ports),
         "TOOLS": " ".join(sorted(needs.commands)),
         "MODULES": " ".join(sorted(needs.modules)),
@@ -144,6 +150,13 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         hosts_block=host_records.hosts_block(text(raw.get("hosts", b""))),
         hosts_overridden="hosts-overridden" in raw,
         units=linux.units(texts.get("units", ""), query.units),
+        unit_errors={unit: _last_error(unit, lines(f"unit-log {unit}")) for unit in query.units if f"unit-log {unit}" in raw},
+        runtime_silent="runtime-silent" in raw,
+        unwritable=tuple(printable(line, MAX_WORD) for line in lines("unwritable")[:4]),
+        registry_empty="registry-empty" in raw,
+        pod_crashes=_crashes(query, lines),
+        damaged_manifests=frozenset(f"{name}.yaml" for name, _ in query.static_pods if f"damaged-manifest {name}.yaml" in raw),
+        own_elections=frozenset(lines("own-elections")),
         manifests=frozenset(lines("manifests")),
         pod_images=host_records.pod_images(lines("pod-images")),
         static_pods=host_records.static_pods(lines("static-pods")),
@@ -164,6 +177,19 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
 def printable(value: str, limit: int) -> str:
     """The first `limit` characters with unprintable ones replaced by ``?``."""
     return "".join(c if c.isprintable() else "?" for c in value.strip()[:limit])
+
+
+def _last_error(unit: str, log: list[str]) -> str:
+    """Return the last line of a unit's log that is an error, else the last one of its own. systemd's lines come last of all."""
+    own = [line for line in log if not line.startswith((f"{unit}.service: ", "Start", "Stop", "Failed to start "))]
+    errors = [line for line in own if _ERROR.search(line)]
+    line = (errors or own or log or [""])[-1]
+    return printable(_TIMESTAMP.sub("", line), 2 * MAX_LINE)
+
+
+def _crashes(query: FactsQuery, lines: Callable[[str], list[str]]) -> dict[str, str]:
+    """Return the crash of each static pod that has one."""
+    return {name: crash for name, _ in query.static_pods if (crash := _crash(lines(f"static-pod {name}")))}
 
 
 def _crash(lines: list[str]) -> str:

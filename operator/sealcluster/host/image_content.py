@@ -72,6 +72,7 @@ def _drifted_files(lines: Lines, rootfs: str, recorded: set[tuple[str, ...]]) ->
     found = _rows(lines("image-sizes"), rf"([0-9]{{1,19}}) ([0-7]{{1,4}}) \.({_PATH})")
     sizes = {path: int(size) for size, _, path in found}
     runnable = {path for size, mode, path in found if int(size) and int(mode, 8) & 0o100}
+    emptied = {path for size, mode, path in found if not int(size) and mode != "666"}  # a masked unit is a link to /dev/null
     digests = {path: digest for digest, path in _rows(lines("image-digests"), rf"([0-9a-f]{{64}})  \.({_PATH})")}
     # Of two programs with one name, the host has that of the later script, whose items come first in the list.
     seen = set()
@@ -82,7 +83,8 @@ def _drifted_files(lines: Lines, rootfs: str, recorded: set[tuple[str, ...]]) ->
             seen.add(target)
             copy = source if sizes.get(source) else ""
             compared: Mapping[str, object] = sizes if item.is_program else digests
-            if target not in (runnable if item.is_program else sizes):
+            is_damaged = item.compared and target in emptied
+            if is_damaged or target not in (runnable if item.is_program else sizes):
                 yield DriftedFile(target, item.part, missing=True, source=copy, mode=item.mode)
             elif item.compared and copy and compared.get(target) != compared.get(source):
                 yield DriftedFile(target, item.part, missing=False, source=copy, mode=item.mode)

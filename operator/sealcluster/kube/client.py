@@ -100,11 +100,10 @@ class KubeClient:
         """Create an object. Raises Conflict (`exists`) if the name is taken."""
         return await self._call("POST", resource, namespace, body=_typed(resource, body), query={"fieldManager": FIELD_MANAGER})
 
-    async def replace(self, resource: Resource, body: Object, namespace: str | None = None) -> Object:
+    async def replace(self, resource: Resource, body: Object, namespace: str | None = None, *, dry_run: bool = False) -> Object:
         """Replace an object whose `resourceVersion` is in `body`. Raises Conflict if it is no longer current."""
-        return await self._call(
-            "PUT", resource, namespace, body["metadata"]["name"], body=_typed(resource, body), query={"fieldManager": FIELD_MANAGER}
-        )
+        query = {"fieldManager": FIELD_MANAGER} | ({"dryRun": "All"} if dry_run else {})
+        return await self._call("PUT", resource, namespace, body["metadata"]["name"], body=_typed(resource, body), query=query)
 
     async def patch(
         self,

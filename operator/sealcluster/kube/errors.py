@@ -24,6 +24,7 @@ from sealcluster.api.remedies import retried, worded
 from sealcluster.core.errors import SealError, StateConflict, TerminalError, TransientError
 
 _NO_ROLE = re.compile(r'forbidden: User "[^"]*" cannot ')
+_ADMISSION = re.compile(r"admission webhook|AdmissionPolicy|exceeded quota|failed quota|violates PodSecurity")
 _STILL_STARTING = "not yet ready to handle request"
 """With these words and 403, an API server refuses writes until it has read the namespaces, webhooks and policies."""
 _LONGEST_MESSAGE = 1000
@@ -127,6 +128,8 @@ def error_of(answer: Answer, doing: str) -> SealError:
             return Refused(message, status=401, remedy="renew the token or client certificate: the API server does not accept it")
         case 403 if text.endswith(_STILL_STARTING):
             return Unavailable(message, answered=True, remedy="wait until the API server has started")
+        case 403 if _ADMISSION.search(text):
+            return Refused(message, status=403, remedy="let the policy, webhook or quota that the message names allow this request")
         case 403:
             return Refused(message, status=403, remedy="grant this verb in the operator's Role")
         case 408 | 429:

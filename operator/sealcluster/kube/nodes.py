@@ -17,6 +17,7 @@ CORDONED_ANNOTATION = "sealcluster.io/cordoned"
 """Node annotation: we cordoned the Node. Nodes that others cordoned are never uncordoned."""
 PRESSURES = ("DiskPressure", "MemoryPressure", "PIDPressure")
 """Conditions of a Node under which its kubelet evicts pods and refuses new ones."""
+MAX_MESSAGE = 300
 
 Taint = tuple[str, str, str]
 
@@ -44,7 +45,13 @@ def node_facts(node: Mapping[str, Any]) -> NodeFacts:
         our_taints=_recorded(annotations[TAINTS_ANNOTATION]) if TAINTS_ANNOTATION in annotations else None,
         pressure=tuple(kind for kind in PRESSURES if kind in true),
         stale=ready.get("status") == "Unknown",
+        why_unready="" if ready.get("status") == "True" else _one_line(str(ready.get("message") or "")),
     )
+
+
+def _one_line(message: str) -> str:
+    """Return the start of a kubelet's message, without characters that a terminal would obey."""
+    return "".join(c if c.isprintable() else " " for c in message[:MAX_MESSAGE])
 
 
 def dns_ready(deployments: Sequence[Mapping[str, Any]]) -> bool:

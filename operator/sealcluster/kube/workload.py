@@ -20,7 +20,7 @@ from typing import Any, Concatenate, ParamSpec, TypeVar
 from sealcluster.api.conditions import Reason
 from sealcluster.core.deliveries import NamedImages
 from sealcluster.core.errors import SealError, TransientError
-from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, ServingRequest
+from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, LeaderLease, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.objects import Object, ObjectId, PodProblem
 from sealcluster.core.ports import PKI, ApiServer, Clock, DrainPods, HostTarget, SshWay
@@ -31,6 +31,7 @@ from sealcluster.kube.deprecated_apis import requested_apis
 from sealcluster.kube.dns import DnsPlacement, move_pod
 from sealcluster.kube.drain import evict_round
 from sealcluster.kube.errors import Conflict, NotFound, Unavailable
+from sealcluster.kube.leader_leases import leader_leases, lease_refusal
 from sealcluster.kube.lost_node import free_round, pods_on, remove_our_taint
 from sealcluster.kube.named_images import named_images
 from sealcluster.kube.network import first_pod_error, network_objects
@@ -115,6 +116,14 @@ class KubeWorkload:
 
     async def network_objects(self) -> NetworkObjects:
         return await self._call(network_objects)
+
+    async def leader_leases(self) -> Mapping[str, LeaderLease]:
+        """Read the Leases of the scheduler and the controller manager."""
+        return await self._call(leader_leases)
+
+    async def lease_refusal(self, name: str) -> str:
+        """Return why the API server refuses a write of this Lease; empty if it does not."""
+        return await self._call(lambda client: lease_refusal(client, name))
 
     async def kubeadm_version(self) -> str:
         """`kubernetesVersion` in the ConfigMap kubeadm-config; empty if it names none."""

@@ -26,7 +26,7 @@ from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.render.htpasswd import htpasswd
 from sealcluster.rules import waits
-from sealcluster.rules.distribute_registry import COPY_JOB, PARTS_JOB, REGISTRY_JOB, TREE_JOB, tree_ready
+from sealcluster.rules.distribute_registry import COPY_JOB, PARTS_JOB, REGISTRY_JOB, TREE_JOB, has_lost_content, tree_ready
 from sealcluster.rules.distribute_rootfs import (
     PARTS_REPOSITORY,
     common_layers,
@@ -134,6 +134,8 @@ class DistributeRegistry(Phase):
             await self._copy(context, view, host, commit=action.type is COMMIT)
         else:
             await self._fill(context, view, host)
+            if has_lost_content(view, host) and host.done(PARTS_JOB, parts_digest(view, host)):  # the parts were lost too
+                await self._offer(context, view, host)
 
     async def _send(self, context: Context, view: ClusterView, host: HostView) -> None:
         """Send the registry's blobs to the host's store. The common layers go first: other hosts may wait for them."""
@@ -273,7 +275,8 @@ def _availability(view: ClusterView, plan: PhasePlan) -> ConditionValue:
     if not view.initialized:
         return not_filled
     unreachable = [host for host in hosts if host.error is not None]
-    if not unreachable and not any(tree_ready(view, host) for host in hosts):
+    was_filled = any(tree_ready(view, host) or has_lost_content(view, host) for host in hosts)
+    if not unreachable and not was_filled:
         return not_filled
     for host in unreachable:
         node = view.node(host)
@@ -286,8 +289,11 @@ def _why_not_serving(view: ClusterView, host: HostView) -> str:
     """Return a text for people that says why the host does not serve all images."""
     if host.facts is None:
         return f"{host.name} does not answer"
+    if has_lost_content(view, host):
+        return f"the registry on {host.name} has lost its content"
     if tree_ready(view, host) and host.done(REGISTRY_JOB):
-        return f"the registry on {host.name} does not listen"
+        error = host.facts.unit_errors.get("registry")
+        return f"the registry on {host.name} does not listen{f': {error}' if error else ''}"
     return f"the registry on {host.name} is not filled yet"
 
 

@@ -1,7 +1,7 @@
 """Repair drift on joined hosts: stopped units, missing static pods, changed files of ours, and what the image has installed.
 
 People edit and move the manifests of static pods, for example to restart one. So an edited manifest stays as it is,
-and a missing one is restored only after a while. etcd's manifest is never restored: that could start etcd in the
+and a missing or damaged one is restored only after a while. etcd's manifest is never restored: that could start etcd in the
 middle of a restore.
 
 The phases for /etc/hosts, load balancers and certificates repair those by themselves.
@@ -33,6 +33,7 @@ from sealcluster.rules.drift_repair import (
     changed_files,
     drift,
     missing_manifests,
+    missing_or_damaged,
     restorable_manifests,
     stopped_units,
 )
@@ -111,7 +112,7 @@ class DriftRepair(Phase):
         assert host.facts is not None
         for name in sorted(set(missing_manifests(view, host)) - set(restorable_manifests(view, host))):
             pod = host.facts.static_pods.get(name)
-            missing = f"{host.name}: the static pod {MANIFESTS}/{name} is missing"
+            missing = f"{host.name}: the static pod {MANIFESTS}/{name} is {missing_or_damaged(host, name)}"
             if pod is None:
                 text = f"{missing}, and the host has no copies of it"
                 remedy = "restore the file from a backup, or remove the host and add it again"

@@ -72,7 +72,7 @@ def _drift_of_host(view: ClusterView, host: HostView) -> Iterator[Drift]:
     for what, outcome in image_drift(view, host).findings:
         yield Drift(host.name, what, outcome)
     for name in restorable_manifests(view, host):
-        yield Drift(host.name, f"static pod {name} is missing", LATER)
+        yield Drift(host.name, f"static pod {name} is {missing_or_damaged(host, name)}", LATER)
     for name in edited_manifests(view, host):
         yield Drift(host.name, f"static pod {name} was edited", KEPT)
     differing = {file.path for file in _differing_files(view, host)}
@@ -118,7 +118,7 @@ def stopped_units(view: ClusterView, host: HostView) -> tuple[str, ...]:
 
 
 def missing_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
-    """Return the static pods of the control plane whose files are missing.
+    """Return the static pods of the control plane whose files are missing or damaged.
 
     While etcd is being restored, that is no drift.
     """
@@ -126,7 +126,13 @@ def missing_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
         return ()
     if view.restoring or must_resume(view, host):
         return ()
-    return tuple(name for name in CONTROL_PLANE_MANIFESTS if name not in host.facts.manifests)
+    intact = host.facts.manifests - host.facts.damaged_manifests
+    return tuple(name for name in CONTROL_PLANE_MANIFESTS if name not in intact)
+
+
+def missing_or_damaged(host: HostView, manifest: str) -> str:
+    """Return the word for one of the `missing_manifests`."""
+    return "damaged" if host.facts is not None and manifest in host.facts.damaged_manifests else "missing"
 
 
 def restorable_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
@@ -140,7 +146,7 @@ def edited_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
     if host.facts is None or not host.is_control_plane or not view.joined(host):
         return ()
     edited = {name for name, pod in host.facts.static_pods.items() if pod.actual not in (None, pod.written)}
-    return tuple(name for name in CONTROL_PLANE_MANIFESTS if name in edited)
+    return tuple(name for name in CONTROL_PLANE_MANIFESTS if name in edited - host.facts.damaged_manifests)
 
 
 def changed_files(view: ClusterView, host: HostView) -> tuple[File, ...]:

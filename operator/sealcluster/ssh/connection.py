@@ -24,6 +24,7 @@ from sealcluster.ssh.errors import (
     no_shell,
     other_user_wanted,
     output_limit_exceeded,
+    password_expired,
     sudo_refused,
     unreachable,
 )
@@ -150,8 +151,9 @@ class Connection:
         if channel.rc is None:
             raise connection_lost(self.name, doing)
         output = (self.stderr_of(channel).strip() or self.redact(decode_log(channel.noise())).strip())[-2000:]
-        if (refusal := other_user_wanted(self.name, self._user, channel.rc, output)) is not None:
-            raise refusal
+        for explain in (other_user_wanted, password_expired):
+            if (refusal := explain(self.name, self._user, channel.rc, output)) is not None:
+                raise refusal
         if self._become.sudo:
             raise sudo_refused(self.name, self._user, channel.rc, output)
         raise no_shell(self.name, self._user, channel.rc, output)

@@ -15,6 +15,8 @@ from sealcluster.core.ports import Credentials
 
 LINK_ERRORS = (asyncssh.DisconnectError, asyncssh.ChannelOpenError, OSError, EOFError)
 """Exceptions of a connection that broke or cannot open another channel."""
+_EXPIRED = re.compile(r"password (has|is) expired|Password change required|required to change your password")
+"""The words of OpenSSH, sudo and PAM."""
 _OTHER_USER = re.compile(r'(?i)please log ?in as the (?:user )?"?([-\w.]{1,32})"?(?: user)? rather than')
 _NOT_FOUND = 127
 """Exit code of a shell for a command that does not exist."""
@@ -133,6 +135,20 @@ def other_user_wanted(host: str, user: str, rc: int, output: str) -> TerminalErr
         exit_code=rc,
         output=output,
         remedy=worded("log in as {} ({})", wanted, SSH_USER),
+    )
+
+
+def password_expired(host: str, user: str, rc: int, output: str) -> TerminalError | None:
+    """The error for a host that accepts the login but runs nothing until the password is changed; None for other output."""
+    if _EXPIRED.search(output) is None:
+        return None
+    return TerminalError(
+        f"logging in to host {host} as {user}: the host answers: {output}",
+        reason=Reason.AUTHENTICATION_FAILED,
+        host=host,
+        exit_code=rc,
+        output=output,
+        remedy=f"the password of {user} has expired, which also stops logins with a key: change it, or run chage -M -1 {user} on the host",
     )
 
 

@@ -205,7 +205,8 @@ def first_failing(details: Mapping[C, ConditionValue], kinds: Iterable[C] = HEAL
     """
     network = details.get(C.NETWORK_HEALTHY, ConditionValue.unknown())
     failing = next((kind for kind in kinds if details[kind].status is not ConditionStatus.TRUE), None)
-    if failing is C.WORKERS_READY and network.reason is Reason.NETWORK_UNHEALTHY:
+    is_about_nodes = failing is C.WORKERS_READY and details[C.WORKERS_READY].reason is not Reason.HOST_UNHEALTHY
+    if is_about_nodes and network.reason is Reason.NETWORK_UNHEALTHY:
         return C.NETWORK_HEALTHY
     if failing is None and network.status is ConditionStatus.FALSE:
         return C.NETWORK_HEALTHY

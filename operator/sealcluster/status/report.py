@@ -27,10 +27,12 @@ from sealcluster.phases import Phase
 from sealcluster.phases.application_images import unready_add_on
 from sealcluster.phases.kubeconfig import own_address
 from sealcluster.phases.rollout import UNDRAINED
+from sealcluster.rules.diagnosis import Diagnosis, diagnoses
 from sealcluster.rules.etcd.health import NOSPACE, alarms, member_differences, space_warning
 from sealcluster.rules.names import PULL_IMAGES
 from sealcluster.rules.power.messages import explained_error
 from sealcluster.status.add_ons import add_on_statuses, network_add_on_starts
+from sealcluster.status.causes import explained_timeout, explained_wait, with_causes
 from sealcluster.status.conditions import HEALTH, Assessment, Cause, first_failing, summarize
 from sealcluster.status.remedies import acceptable
 
@@ -150,11 +152,13 @@ def make_report(
 ) -> Report:
     """Judge one pass. `settling`: something changed a moment ago, so an unhealthy node may only be starting. `overdue`: what waited too long."""
     known = all_problems(view, plans)
+    causes = diagnoses(view)
+    overdue = tuple(explained_timeout(view, causes, plans, problem) for problem in overdue)
     found = (*(p for p in known if not p.housekeeping), *(_with_remedy(view, p) for p in overdue))
     problems = (_with_remedy(view, view.refused), *found) if view.refused else found
     finished = not running and all(not p.actions for p in plans.values())
     applied = finished and all(_only_down(view, p) for p in problems) and not view.deleting
-    details = _details(view, phases, plans, problems)
+    details = _details(view, phases, plans, problems, causes)
     step = _step(phases, plans, running)
     network_starts = view.network.built_in and bool(view.network.doubt) and view.healthy
     is_explained = view.healthy or network_add_on_starts(view, plans)
@@ -165,7 +169,7 @@ def make_report(
         applied=applied,
         working=None
         if view.spec.paused
-        else _working(view, plans, running, found, step, waiting_for=waiting_for, standstill=bool(overdue)),
+        else _working(view, plans, running, found, step, causes=causes, waiting_for=waiting_for, standstill=bool(overdue)),
         blocked=_first_blocker(problems),
         paused=bool(view.spec.paused),
         deleting=view.deleting,
@@ -250,6 +254,7 @@ def _working(
     problems: tuple[Problem, ...],
     step: Step | None,
     *,
+    causes: Sequence[Diagnosis],
     waiting_for: str,
     standstill: bool,
 ) -> Cause | None:
@@ -266,8 +271,10 @@ def _working(
         return None
     if not standstill and (first := _next_action(view, plans, stuck)) is not None:
         doing = f"waiting for {first.waiting_for}" if first.waiting_for else first.title
-        return Cause(_kind_of_work(view), f"{step or first.title}: {doing}")
-    return Cause(_kind_of_work(view), f"waiting for {waiting_for}") if waiting_for else None
+        return Cause(_kind_of_work(view), explained_wait(view, causes, first, f"{step or first.title}: {doing}"))
+    if not waiting_for:
+        return None
+    return Cause(_kind_of_work(view), str(causes[0]) if causes else f"waiting for {waiting_for}")
 
 
 def _holds_only_some(view: ClusterView, problem: Problem) -> bool:
@@ -367,7 +374,11 @@ def _conditions(view: ClusterView, phase: Phase, plan: PhasePlan) -> Mapping[C, 
 
 
 def _details(
-    view: ClusterView, phases: Mapping[str, Phase], plans: Mapping[str, PhasePlan], problems: tuple[Problem, ...]
+    view: ClusterView,
+    phases: Mapping[str, Phase],
+    plans: Mapping[str, PhasePlan],
+    problems: tuple[Problem, ...],
+    causes: Sequence[Diagnosis],
 ) -> dict[C, ConditionValue]:
     details: dict[C, ConditionValue] = {C.SPEC_VALID: ConditionValue.true()}
     for kind in (C.CREDENTIALS_VALID, C.HOSTS_REACHABLE, C.PREFLIGHT_PASSED, C.IMAGE_AVAILABLE):
@@ -375,6 +386,7 @@ def _details(
     if not view.images:
         details[C.IMAGE_AVAILABLE] = ConditionValue.unknown()
     details.update(_control_plane(view))
+    details.update(with_causes(view, causes, details))
     details[C.NETWORK_HEALTHY] = _network(view)
     for name, phase in phases.items():
         if type(phase).conditions is not Phase.conditions:  # most phases have none
@@ -452,6 +464,12 @@ def _pressure(view: ClusterView, hosts: Sequence[HostView]) -> str:
     return ", ".join(f"{node.name} has {' and '.join(node.pressure)}" for node in nodes[:10]) + more
 
 
+def _why_unready(view: ClusterView, names: Sequence[str]) -> str:
+    """Return what the first of these Nodes says about itself; empty if none says anything."""
+    nodes = (view.cluster.nodes[name] for name in names if name in view.cluster.nodes)
+    return next((f"Node {node.name}: {node.why_unready}" for node in nodes if node.why_unready), "")
+
+
 def _network(view: ClusterView) -> ConditionValue:
     """Return whether the pod network, Services and DNS work."""
     verdict = view.network
@@ -481,7 +499,10 @@ def _nodes(view: ClusterView, hosts: Sequence[HostView], what: str) -> Condition
     pressure = _pressure(view, hosts)
     if unready:
         ready = f"{len(hosts) - len(unready)} of {len(hosts)} {what}s are Ready"
-        return ConditionValue.false(Reason.NODES_NOT_READY, "; ".join(filter(None, (ready, f"not: {', '.join(unready[:10])}", pressure))))
+        words = _why_unready(view, unready)
+        return ConditionValue.false(
+            Reason.NODES_NOT_READY, "; ".join(filter(None, (ready, f"not: {', '.join(unready[:10])}", words, pressure)))
+        )
     if pressure:
         return ConditionValue.false(Reason.NODE_PRESSURE, f"{pressure}: the kubelet evicts pods and refuses new ones")
     if aside:

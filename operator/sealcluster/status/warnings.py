@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from sealcluster.api.status import MAX_WARNING, MAX_WARNINGS
 from sealcluster.core.builtin import packing_warnings
 from sealcluster.core.view import ClusterView
+from sealcluster.rules.diagnosis import clock_warnings
 from sealcluster.rules.end_of_life import age_warnings
 from sealcluster.rules.image_drift import foreign_binaries, lowered_limits
 from sealcluster.rules.kept_images import copy_warnings
@@ -35,6 +36,7 @@ def status_warnings(view: ClusterView) -> tuple[str, ...]:
 
 def _warnings(view: ClusterView) -> Iterator[str]:
     yield from power_warnings(view)
+    yield from clock_warnings(view)
     yield from age_warnings(view)
     yield from removed_apis(view)
     yield from unchecked_flags(view)

@@ -73,6 +73,15 @@ async def test_missing_and_broken_programs_are_restored_and_replaced_ones_stay(h
     assert await drifted(host) == others
 
 
+async def test_an_empty_unit_is_restored_and_a_masked_one_stays(host):
+    host.file(UNIT).write_text("")
+    await done(host, RestoreImageFiles(ROOT, (await content(host)).files))
+    assert await drifted(host) == {}
+    host.file(UNIT).unlink()
+    host.file(UNIT).symlink_to("/dev/null")
+    assert await drifted(host) == {UNIT: (False, True)}
+
+
 async def test_plugins_that_the_pod_network_has_replaced_are_no_drift(host):
     write(host, {"/opt/cni/bin/bridge": "Calico's build of it"})
     assert await drifted(host) == {}

@@ -281,6 +281,11 @@ async def test_a_manifest_is_restored_as_its_pod_last_ran_well(m1, kubeadm):
     await done(m1, RestoreManifests((scheduler.name, manager.name)))
     assert (scheduler.read_text(), manager.read_text()) == ("edited again", "by kubeadm")
 
+    manager.write_text("by kub")
+    await done(m1, RestoreManifests((manager.name,)))
+    assert manager.read_text() == "by kubeadm"
+    assert (m1.box.state / f"manifests/{manager.name}.damaged").read_text() == "by kub"
+
 
 ACCOUNTS = ("getent", "useradd", "userdel", "chown")
 """Tools that would read or change the accounts of the machine that runs the tests."""

@@ -93,6 +93,14 @@ async def test_a_missing_sudo_is_not_called_a_refusal(server, pool):
         await say(pool.connection(target(server, Credentials(user="ops", private_key=PRIVATE))))
 
 
+@pytest.mark.parametrize("user", ["root", "ops"])
+async def test_an_expired_password_is_not_blamed_on_the_shell_or_on_sudo(server, pool, user):
+    server.forced = "printf 'WARNING: Your password has expired.\\nPassword change required but no TTY available.\\n' >&2; exit 1"
+    with pytest.raises(TerminalError) as caught:
+        await say(pool.connection(target(server, Credentials(user=user, private_key=PRIVATE))))
+    assert f"chage -M -1 {user}" in caught.value.remedy
+
+
 @pytest.mark.parametrize(("user", "wanted", "advice"), [("root", "ubuntu", "ubuntu"), ("ops", "NONE", "the image's default user")])
 async def test_a_cloud_image_that_wants_another_user_is_understood(server, pool, user, wanted, advice):
     server.forced = f"""echo 'Please login as the user "{wanted}" rather than the user "{user}".'; exit 142"""

@@ -21,6 +21,8 @@ from simulator.model.registry import DEBUG_PORT
 from simulator.model.timing import Timing
 
 CONTROL_PLANE_MANIFESTS = frozenset({"kube-apiserver.yaml", "kube-controller-manager.yaml", "kube-scheduler.yaml", "etcd.yaml"})
+BEFORE_CERTIFICATES = 365 * 86400.0
+"""Seconds by which the clock of a machine is behind if no certificate of an API server is valid for it yet."""
 _PATH = re.compile(r"/[\w./-]{4,}")
 _HAPROXY_PORT = re.compile(r"^ *bind 127\.0\.0\.1:(\d+)$", re.MULTILINE)
 """haproxy accepts connections itself. lvscare only configures IPVS, and nothing listens."""
@@ -249,6 +251,17 @@ class ControlPlanes:
         with self.one_moment():
             for node in kube.nodes.values():
                 self._update_node(node, machines.get(node.machine), kube, now)
+            if not kube.dead_webhook and not kube.etcd.alarms:
+                self._renew_leases(kube, now)
+
+    def _renew_leases(self, kube: ModelKube, now: float) -> None:
+        """A scheduler or controller manager only talks to the API server of its own machine."""
+        machines = (self.network.named.get(member.machine) for member in kube.etcd.members.values())
+        serving = [machine for machine in machines if machine is not None and self.api_up(machine, kube, now)]
+        for name in ("kube-controller-manager", "kube-scheduler"):
+            holder = next((machine for machine in serving if self.pods.answers(machine, f"{name}.yaml", now)), None)
+            if holder is not None:
+                kube.leases[name] = now + holder.skew
 
     def _update_node(self, node: ModelNode, machine: Machine | None, kube: ModelKube, now: float) -> None:
         beats = machine is not None and self.kubelet_reports(machine, kube, now)
@@ -278,6 +291,8 @@ class ControlPlanes:
             return False
         expiry.rotate_kubelet_certificate(machine, self.network.named.values(), now)
         if expiry.ends(machine, KUBELET_CERTIFICATE) <= now:
+            return False
+        if machine.skew < -BEFORE_CERTIFICATES:
             return False
         server = _SERVER.search(machine.files.text(KUBELET_CONF))
         if server is None or self.of(machine) is not kube:

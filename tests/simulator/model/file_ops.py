@@ -284,12 +284,12 @@ async def keep_manifests(run: Execution, op: KeepManifests) -> None:
 
 @simulates(RestoreManifests, seconds=(0.05, 0.3))
 async def restore_manifests(run: Execution, op: RestoreManifests) -> None:
-    """Restore missing static pod manifests from their copy."""
+    """Restore missing or damaged static pod manifests from their copy."""
     await run.spend(1.0)
     for name in op.names:
         if name not in run.machine.manifest_copies:
             raise Failed(66, f"restoring static pods: this host has no copies of {name}")
-        if not run.machine.files.exists(f"{MANIFESTS}/{name}"):
+        if not run.machine.files.exists(f"{MANIFESTS}/{name}") or name in run.machine.damaged_manifests():
             content = run.machine.healthy_manifests.get(name, run.machine.manifest_copies[name])
             run.machine.files.write(f"{MANIFESTS}/{name}", content, 0o600)
 

@@ -122,6 +122,10 @@ class ModelKube:
     """True if the group kubeadm:cluster-admins has its role. From v1.29 on, admin.conf has no rights without it."""
     former_etcd: list[EtcdCluster] = field(default_factory=list)
     """Clusters that restores and rebuilds have replaced. Machines that still have their data go on with them."""
+    leases: dict[str, float] = field(default_factory=dict)
+    """When the Leases of scheduler and controller manager were last renewed, by the clocks of their holders."""
+    dead_webhook: str = ""
+    """A fault: the name of an admission webhook that gets the writes of Leases and does not answer."""
     _uids: int = 0
     _names_by_subnet: dict[str, str] = field(default_factory=dict)
 

@@ -338,6 +338,15 @@ class Machine:
             found[name] = StaticPod(written, healthy, self.files.sha256(f"{MANIFESTS}/{name}"))
         return found
 
+    def damaged_manifests(self) -> frozenset[str]:
+        """Manifests from which no kubelet starts a pod: empty, cut off, or with null bytes."""
+        damaged = set()
+        for name, written in self.manifest_copies.items():
+            content, copy = self.files.read(f"{MANIFESTS}/{name}"), self.healthy_manifests.get(name, written)
+            if content is not None and content != copy and (copy.startswith(content) or b"\0" in content):
+                damaged.add(name)
+        return frozenset(damaged)
+
     def disks(self) -> dict[str, Disk]:
         """Disk usage by path. If the disk is full, all are."""
         if self.files.full:

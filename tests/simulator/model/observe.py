@@ -14,11 +14,14 @@ from simulator.model import certificate_texts, etc_hosts, image_content, kubelet
 from simulator.model.control_plane import etcd_version
 from simulator.model.expiry import rotate_kubelet_certificate
 from simulator.model.file_ops import certificate_path
-from simulator.model.machine import KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, REBOOT_REQUIRED, Machine
+from simulator.model.machine import ETCD_DATA, KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, REBOOT_REQUIRED, Machine
 from simulator.model.model import Model
 
 PROBE = 2.0
 """Seconds that the script waits for an address that does not answer at all."""
+RUNTIME_TEST = 8.0
+"""Seconds that the script waits for a runtime that hangs."""
+DATA_DIRECTORIES = ("/var/lib/kubelet", "/var/lib/containerd", "/var/lib/etcd")
 
 
 def _probed(machine: Machine, query: FactsQuery) -> Iterator[tuple[str, int]]:
@@ -35,7 +38,7 @@ def probing(model: Model, machine: Machine, query: FactsQuery) -> float:
     """Seconds that the probes take. They run side by side, and a machine that runs refuses a closed port at once."""
     now = model.now()
     silent = (model.control_planes.silent(machine, address, port, now) for address, port in _probed(machine, query))
-    return PROBE if any(silent) else 0.0
+    return (PROBE if any(silent) else 0.0) + (RUNTIME_TEST if _runtime_hangs(machine) else 0.0)
 
 
 def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: float) -> HostFacts:
@@ -110,6 +113,12 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         hosts_block=etc_hosts.block(machine.hosts_text),
         hosts_overridden=etc_hosts.overridden(machine.hosts_text),
         units={name: machine.units.table[name].state for name in query.units if name in machine.units.table},
+        unit_errors={name: unit.error for name, unit in machine.units.table.items() if unit.state in ("activating", "failed")},
+        runtime_silent=_runtime_hangs(machine),
+        unwritable=tuple(path for path in DATA_DIRECTORIES if path in hardware.read_only),
+        registry_empty=bool(query.registry) and _lacks_images(machine, query.registry),
+        pod_crashes=_pod_crashes(model, machine, query),
+        damaged_manifests=machine.damaged_manifests() if query.static_pods else frozenset(),
         manifests=machine.files.names(MANIFESTS),
         static_pods=machine.static_pods(),
         pod_images=_pod_images(machine),
@@ -124,6 +133,25 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         etcd=_etcd(model, machine, now) if query.etcd else None,
         snapshots=machine.snapshots,
     )
+
+
+def _runtime_hangs(machine: Machine) -> bool:
+    return machine.units.active("containerd") and machine.units.table["containerd"].hangs
+
+
+def _lacks_images(machine: Machine, path: str) -> bool:
+    tree = machine.registry.trees.get(path)
+    return tree is None or not tree.blobs or not tree.links
+
+
+def _pod_crashes(model: Model, machine: Machine, query: FactsQuery) -> dict[str, str]:
+    """What the containers of the static pods have printed before they ended. Only a runtime that answers can tell."""
+    if not query.static_pods or _runtime_hangs(machine) or not machine.units.active("containerd"):
+        return {}
+    lines = {manifest.removesuffix(".yaml"): line for (name, manifest), line in model.pods.crashing.items() if name == machine.name}
+    if not machine.files.exists(ETCD_DATA) and model.pods.answers(machine, "etcd.yaml", model.now()):
+        lines["etcd"] = "the member has no data"
+    return {name: f"{name} keeps crashing (exit code 1): {line}" for name, line in lines.items()}
 
 
 def _network_probe(model: Model, machine: Machine, query: NetworkQuery | None) -> NetworkProbe | None:

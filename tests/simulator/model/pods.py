@@ -41,6 +41,8 @@ class StaticPods:
     """By machine: when a kubelet of another version starts all pods again, because it computes other hashes of them."""
     synced: dict[str, tuple[int, int]] = field(default_factory=dict)
     """By machine: its changes of files and the number of its pods when `sync` last had nothing left to do."""
+    crashing: dict[tuple[str, str], str] = field(default_factory=dict)
+    """A fault: the last line of each pod that ends at every start, by machine and manifest."""
 
     def kubelet_started(self, machine: Machine, now: float) -> None:
         """kubelet reads its static pods."""
@@ -55,7 +57,7 @@ class StaticPods:
         pods = self.running.setdefault(machine.name, {})
         if pods and machine.powered and self.synced.get(machine.name) == (machine.files.changes, len(pods)):
             return pods
-        names = machine.files.names(MANIFESTS)
+        names = machine.files.names(MANIFESTS) - machine.damaged_manifests()
         if not pods and not names:
             return pods
         if not machine.powered:
@@ -94,7 +96,7 @@ class StaticPods:
     def answers(self, machine: Machine, manifest: str, now: float) -> bool:
         """True if the pod of this manifest runs and answers."""
         pod = self.sync(machine, now).get(manifest)
-        return pod is not None and pod[1] <= now
+        return pod is not None and pod[1] <= now and (machine.name, manifest) not in self.crashing
 
     def kill(self, machine: Machine) -> None:
         """Remove every container, as `kubeadm reset` does."""

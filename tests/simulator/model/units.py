@@ -13,6 +13,14 @@ class Unit:
     enabled: bool = False
     since: float = 0.0
     """Virtual time of the last change of `state`."""
+    error: str = ""
+    """A fault: it ends with this line at every start, and systemd starts it again for ever."""
+    hangs: bool = False
+    """A fault: it stays active and answers nothing."""
+
+    def run(self, now: float) -> None:
+        """Start its process."""
+        self.state, self.since = ("activating" if self.error else "active"), now
 
 
 @dataclass
@@ -31,7 +39,7 @@ class Units:
         if unit is None:
             return False
         if unit.state != "active":
-            unit.state, unit.since = "active", now
+            unit.run(now)
         unit.enabled = unit.enabled or enable
         return True
 
@@ -40,6 +48,11 @@ class Units:
         unit = self.table.get(name)
         if unit is not None and unit.state == "active":
             unit.state, unit.since = ("failed" if failed else "inactive"), now
+
+    def crash(self, name: str, error: str, now: float) -> None:
+        """Let a service end with this error from now on. An empty one ends the fault."""
+        self.table[name].error = error
+        self.table[name].run(now)
 
     def remove(self, name: str) -> None:
         """Stop a service and remove its unit file."""
@@ -64,4 +77,4 @@ class Units:
         """Start all enabled services."""
         for unit in self.table.values():
             if unit.enabled:
-                unit.state, unit.since = "active", now
+                unit.run(now)

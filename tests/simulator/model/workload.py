@@ -9,7 +9,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use
 from sealcluster.core.deliveries import NamedImages, references_in
 from sealcluster.core.errors import TransientError
-from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, NodeFacts, ServingRequest
+from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, LeaderLease, NodeFacts, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.objects import Object, ObjectId, PodProblem
 from sealcluster.core.observed_cluster import ARCH_LABEL
@@ -102,6 +102,18 @@ class ModelWorkload:
         """The objects of the pod network, Services and DNS."""
         kube = await self._kube("reading the pod network")
         return self._model.control_planes.pod_network.objects(kube, self._model.now())
+
+    async def leader_leases(self) -> Mapping[str, LeaderLease]:
+        """The Leases of the scheduler and the controller manager."""
+        kube = await self._kube("listing Leases")
+        return {name: LeaderLease(renewed, 15) for name, renewed in kube.leases.items()}
+
+    async def lease_refusal(self, name: str) -> str:
+        """What a dry run of a write answers."""
+        kube = await self._kube(f"replacing the Lease {name}")
+        if kube.dead_webhook:
+            return f'Internal error occurred: failed calling webhook "{kube.dead_webhook}": connection refused'
+        return ""
 
     async def kubeadm_version(self) -> str:
         """The version in kubeadm's stored configuration."""
@@ -305,4 +317,5 @@ def _facts(node: ModelNode) -> NodeFacts:
         our_taints=node.our_taints,
         pressure=node.pressure,
         stale=node.stale,
+        why_unready="Kubelet stopped posting node status." if node.stale else "",
     )

@@ -58,6 +58,13 @@ async def test_a_refused_request_is_not_retried(api: ScriptedAPI, client: KubeCl
 NO_ROLE = refusal(403, "Forbidden", 'secrets "a" is forbidden: User "operator" cannot get resource "secrets" in API group ""')
 
 
+async def test_a_denial_by_an_admission_policy_is_not_blamed_on_a_role(api, client) -> None:
+    api.will(refusal(403, "Forbidden", "secrets \"a\" is forbidden: ValidatingAdmissionPolicy 'owner' with binding 'owner' denied request"))
+    with pytest.raises(Refused) as raised:
+        await client.create(SECRETS, dict(SECRET), "ns")
+    assert raised.value.remedy.startswith("let the policy")
+
+
 async def test_a_server_that_has_just_restarted_may_forbid_what_it_allows_later(api, client, monkeypatch) -> None:
     api.will(LOST, NO_ROLE, (200, {"kind": "Secret"}), *[NO_ROLE] * 4)
     assert await client.create(SECRETS, dict(SECRET), "ns") == {"kind": "Secret"}

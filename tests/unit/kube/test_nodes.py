@@ -117,3 +117,9 @@ def test_a_malformed_labels_annotation_is_ignored(annotation: str) -> None:
 def test_outdated_pods_count_only_if_the_controller_replaces_them(strategy, unsettled):
     status = {"observedGeneration": 2, "desiredNumberScheduled": 5, "updatedNumberScheduled": 3, "numberUnavailable": 1}
     assert unsettled_pods({"metadata": {"generation": 2}, "spec": {"updateStrategy": {"type": strategy}}, "status": status}) == unsettled
+
+
+@pytest.mark.parametrize(("status", "kept"), [("False", "PLEG is not healthy [2J"), ("True", "")])
+def test_a_node_that_is_not_ready_keeps_its_own_words(status, kept):
+    condition = {"type": "Ready", "status": status, "message": "PLEG is not healthy\x1b[2J"}
+    assert node_facts({"metadata": {"name": "w1", "uid": "1"}, "status": {"conditions": [condition]}}).why_unready == kept

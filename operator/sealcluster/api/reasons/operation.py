@@ -114,7 +114,7 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.CONTROL_PLANE_UNHEALTHY: for_cluster(
         C.CONTROL_PLANE_HEALTHY,
         DEGRADED,
-        "The API server of a control-plane host does not answer.",
+        "The API server of a control-plane host does not answer, or no scheduler or controller manager renews its Lease.",
         "Check the static pods on the host that the message names: crictl ps -a.",
     ),
     Reason.KUBEADM_JOIN_FAILED: for_host(
@@ -193,6 +193,12 @@ OPERATION: Mapping[Reason, Entry] = {
         DEGRADED,
         "A Node is not Ready, or CoreDNS has no ready pod.",
         "Check the kubelet of the Node that the message names: journalctl -u kubelet. For CoreDNS: kubectl -n kube-system get pods.",
+    ),
+    Reason.HOST_UNHEALTHY: for_host(
+        C.WORKERS_READY,
+        DEGRADED,
+        "A host fails a test although its Node is Ready: its disk is not writable, its clock is wrong, or a service or static pod does not work.",
+        "Fix what the message names first. The host is tested again within a minute.",
     ),
     Reason.NODE_PRESSURE: for_cluster(
         C.WORKERS_READY,

@@ -88,6 +88,10 @@ class FactsQuery:
     """Paths for `HostFacts.directories_missing`."""
     rootfs: str = ""
     """The directory of the cluster's root file system, for `HostFacts.content`."""
+    registry: str = ""
+    """The directory of the cluster registry's content, for `HostFacts.registry_empty`."""
+    static_pods: tuple[tuple[str, int], ...] = ()
+    """Name and port of the static pods to test. Manifest and container are examined only where nothing listens."""
     etcd: bool = False
     """Ask the etcd member on this host. For control-plane hosts."""
     certificates: bool = False

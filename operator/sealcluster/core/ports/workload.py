@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Protocol
 
 from sealcluster.core.deliveries import NamedImages
-from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, ServingRequest
+from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, LeaderLease, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects
 from sealcluster.core.objects import Object, ObjectId, PodProblem
 from sealcluster.core.ports.hosts import HostTarget
@@ -52,6 +52,14 @@ class Workload(Protocol):
 
     async def network_objects(self) -> NetworkObjects:
         """Read the objects that the pod network, Services and DNS consist of."""
+        ...
+
+    async def leader_leases(self) -> Mapping[str, LeaderLease]:
+        """The Leases of the scheduler and the controller manager, by name. One that was never held is left out."""
+        ...
+
+    async def lease_refusal(self, name: str) -> str:
+        """The words with which the API server refuses a write of this Lease, such as a webhook's name. It changes nothing."""
         ...
 
     async def kubeadm_version(self) -> str:

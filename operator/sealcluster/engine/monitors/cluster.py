@@ -11,6 +11,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.monitors.add_ons import AddOnMonitor
+from sealcluster.engine.monitors.leases import LeaseMonitor
 from sealcluster.engine.monitors.polled import Polled, attempt
 from sealcluster.engine.monitors.upgrade import DeprecatedApis, StoredSettings
 from sealcluster.engine.monitors.volumes import VolumeMonitor
@@ -32,6 +33,7 @@ class ClusterProbes:
         self._known = known
         self._add_ons = AddOnMonitor(known)
         self._deprecated_apis = DeprecatedApis(known)
+        self._leases = LeaseMonitor(known)
         self._volumes = VolumeMonitor(known)
         self._stored_settings = StoredSettings(known)
         self._requests = Polled[tuple[ServingRequest, ...]](
@@ -64,6 +66,7 @@ class ClusterProbes:
             facts = replace(facts, kubeadm_version="" if version is UNKNOWN else version)
         facts = replace(
             facts,
+            stale_leases=await self._leases.observe(view),
             deprecated_apis=await self._deprecated_apis.observe(view, facts),
             stored_settings=await self._stored_settings.observe(view),
             drain_blockers=await self._drain_blockers(known.to_drain[:BLOCKER_CHECK_HOSTS]),

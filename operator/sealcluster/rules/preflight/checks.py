@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable, Iterator
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import KUBEADM_KUBELET, LOSS, worded
 from sealcluster.api.scalars import MAX_NAME_IN_CERTIFICATE
-from sealcluster.core.facts import HostFacts
+from sealcluster.core.facts import HostFacts, Owner
 from sealcluster.core.host_view import HostView
 from sealcluster.core.observed_cluster import MAX_SKEW
 from sealcluster.core.view import ClusterView
@@ -233,6 +233,14 @@ def _check_owner(view: ClusterView, host: HostView, facts: HostFacts) -> Iterato
 def _check_same_machine(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
     """Check that the machine that answers has the machine ID on record."""
     recorded_id = host.entry.machine_id if host.entry else facts.machine_id
+    message = f"another machine answers at {host.address} than the one that was installed"
+    remedy: str = worded(
+        "remove the host from the spec, acknowledge the loss with {} {}={}, then add the new machine", LOSS, host.name, recorded_id
+    )
+    has_our_installation = facts.owner == Owner(view.state.cluster_id, host.name)
+    if has_our_installation and recorded_id != facts.machine_id:
+        message = f"/etc/machine-id has changed to {facts.machine_id}, but the host still has its host key and its installation"
+        remedy = f"unless this is a clone of the host, write the former ID back and reboot: echo {recorded_id} >/etc/machine-id"
     yield Check(
         host.name,
         "same-machine",
@@ -240,10 +248,8 @@ def _check_same_machine(view: ClusterView, host: HostView, facts: HostFacts) -> 
         reason=Reason.HOST_IDENTITY_CHANGED,
         value=facts.machine_id,
         limit=recorded_id,
-        message=f"another machine answers at {host.address} than the one that was installed",
-        remedy=worded(
-            "remove the host from the spec, acknowledge the loss with {} {}={}, then add the new machine", LOSS, host.name, recorded_id
-        ),
+        message=message,
+        remedy=remedy,
     )
 
 

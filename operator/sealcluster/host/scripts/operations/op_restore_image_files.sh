@@ -1,4 +1,4 @@
-# Installs files of the image again that are missing, and programs that are empty or not executable. Anything else at these paths stays.
+# Installs files of the image again that are missing or empty, and programs that are not executable. Anything else at these paths stays.
 # Inputs: scripts plugins in/list
 
 # The pod network has put its own plugin into the same folder, with an init container. That runs again only in a new sandbox.
@@ -15,6 +15,7 @@ restart_installers_of_plugins() {
 restore() {
 	while read -r part mode source target; do
 		if [ "$mode" = 0755 ] && { [ ! -s "$R$target" ] || [ -z "$(find -L "$R$target" -perm -u+x)" ]; }; then rm -f "$R$target"; fi
+		if [ -f "$R$target" ] && [ ! -s "$R$target" ]; then rm -f "$R$target"; fi
 		[ ! -e "$R$target" ] || continue
 		# The image's own function keeps the records by which its clean script removes the file, and sets the label for SELinux.
 		# shellcheck disable=SC2016 # bash expands them

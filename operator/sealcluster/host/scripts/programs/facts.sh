@@ -1,6 +1,8 @@
 # Gathers facts about the host; changes nothing. FILES are relative to /, and each WANT_ is 1 or empty.
 # Uses: base etcd shutdown firewall_state network_probe
 # Inputs: R N UNITS FILES DIRECTORIES PROBE NETWORK PORTS TOOLS MODULES WRITABLE WANT_ADDRESS WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
+# Uses: health
+# Inputs: STATIC_PODS REGISTRY
 # Uses: image_content
 # Inputs: IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
 section date
@@ -44,7 +46,8 @@ else
 	awk '/32 host LOCAL/ { print "fib", last } { last = $2 }' /proc/net/fib_trie
 fi
 section listening
-awk '$4 == "0A" { n = split($2, a, ":"); print a[n] }' "$R/proc/net/tcp" "$R/proc/net/tcp6" 2>/dev/null
+listening=$(awk '$4 == "0A" { n = split($2, a, ":"); print a[n] }' "$R/proc/net/tcp" "$R/proc/net/tcp6" 2>/dev/null)
+printf '%s\n' "$listening"
 section resolv
 # With systemd-resolved, the first file only names a local stub. kubelet gives pods the second one.
 cat "$R/etc/resolv.conf" "$R/run/systemd/resolve/resolv.conf" 2>/dev/null
@@ -175,11 +178,21 @@ set --
 for unit in $UNITS; do
 	unit_exists "$unit" && set -- "$@" "$unit"
 done
+states=''
 if [ $# -gt 0 ] && [ -d "$R/run/systemd/system" ]; then
 	section units
-	printf '%s\n' "$*"
-	systemctl is-active "$@" 2>/dev/null
+	states=$(systemctl is-active "$@" 2>/dev/null)
+	printf '%s\n' "$*" "$states"
 fi
+
+test_disks 2>/dev/null
+# Until kubeadm has set up the kubelet, it fails by design.
+if [ -e "$R/var/lib/kubelet/kubeadm-flags.env" ]; then
+	test_units "$states" "$@"
+	test_runtime
+	[ -z "$STATIC_PODS" ] || test_static_pods "$STATIC_PODS"
+fi 2>/dev/null
+[ -z "$REGISTRY" ] || has_images "$R$REGISTRY/docker/registry/v2" || section registry-empty
 
 if [ -n "$IMAGE_SETTINGS" ] && [ -e "$R/var/lib/kubelet/kubeadm-flags.env" ]; then
 	describe_content "$IMAGE_SOURCES" "$IMAGE_TEXTS" "$IMAGE_SETTINGS" "$IMAGE_NAMES" "$IMAGE_MODULES" 2>/dev/null
@@ -212,10 +225,7 @@ if [ -n "$PROBE" ]; then
 		! printf '%s\n' "$replies" | grep -q -x -F "$address $port" || continue
 		pod=$(timeout 3 crictl pods -q --state ready --label "component=${manifest%.yaml}" | head -n 1)
 		[ -n "$pod" ] && container=$(timeout 3 crictl ps -a -q --pod "$pod" | head -n 1) && [ -n "$container" ] || continue
-		section balancer-container
-		timeout 3 crictl inspect -o go-template \
-			--template '{{with .status}}{{.metadata.name}} {{.metadata.attempt}} {{.exitCode}} {{.message}}{{end}}' "$container"
-		said=$(timeout 3 crictl logs --tail 3 "$container" 2>&1) && printf '\n%s\n' "$said" | cut -c 1-1000
+		show_container 3 "$container" balancer-container
 	done 2>/dev/null
 fi
 

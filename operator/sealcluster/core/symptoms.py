@@ -1,0 +1,73 @@
+"""The tests that a joined host fails, from its own facts alone. Pure.
+
+No partition and no other host can cause such a failure, except that static pods need the other members of etcd.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from enum import Enum, auto
+
+from sealcluster.core.facts import HostFacts
+from sealcluster.core.paths import MANIFESTS
+
+LASTING = 30.0
+"""Seconds for which every observation must show a symptom before it counts. A restart or a busy moment is over by then."""
+RUNTIME, SHIM, KUBELET = "containerd", "image-cri-shim", "kubelet"
+STATIC_PODS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
+"""The static pods of the control plane, in the order in which they need each other."""
+
+
+class Part(Enum):
+    """What has failed its test. Each part needs those before it, so the first one that fails is the cause."""
+
+    DISK = auto()
+    CLOCK = auto()
+    UNIT = auto()
+    MANIFEST = auto()
+    STATIC_POD = auto()
+    LEASE = auto()
+
+
+@dataclass(frozen=True, slots=True)
+class Symptom:
+    """One failed test. It stays the same symptom while its words change."""
+
+    part: Part
+    subject: str
+    """The unit or the static pod; empty for the disk and the clock."""
+    text: str = field(compare=False)
+    remedy: str = field(compare=False)
+
+
+def symptoms(facts: HostFacts) -> Iterator[Symptom]:
+    """Yield the symptoms of a joined host, the cause before what follows from it."""
+    if facts.unwritable:
+        remedy = "read the kernel's log (dmesg), repair the disk or its file system, and reboot the host"
+        yield Symptom(Part.DISK, "", f"the disk is not writable at {', '.join(facts.unwritable)}", remedy)
+    for unit in (RUNTIME, SHIM, KUBELET):
+        if text := unit_failure(facts, unit):
+            yield Symptom(Part.UNIT, unit, text, f"read its log on the host: journalctl -u {unit}")
+    for pod in STATIC_PODS:
+        if f"{pod}.yaml" in facts.damaged_manifests:
+            yield Symptom(Part.MANIFEST, pod, f"{MANIFESTS}/{pod}.yaml is damaged", "see the condition Drifted")
+        elif crash := facts.pod_crashes.get(pod):
+            yield Symptom(Part.STATIC_POD, pod, crash, f"read its log on the host: crictl logs $(crictl ps -a -q -l --name {pod})")
+
+
+def unit_failure(facts: HostFacts, unit: str) -> str:
+    """Return how a unit fails, with its last error; empty if it works or does not exist."""
+    state = facts.units.get(unit)
+    if state == "activating":  # systemd never calls a unit failed that it restarts for ever
+        what = "does not stay up"
+    elif state == "failed" or (state == "inactive" and unit != SHIM):  # an adopted cluster may do without the shim
+        what = f"is {state}"
+    elif state == "active" and unit == RUNTIME and facts.runtime_silent:
+        what = "runs but does not answer"
+    elif state == "active" and unit in facts.unit_errors:
+        what = "does not stay up"
+    else:
+        return ""
+    error = facts.unit_errors.get(unit)
+    return f"{unit}.service {what}: {error}" if error else f"{unit}.service {what}"

@@ -1,0 +1,99 @@
+# Tests the parts of a joined host, and collects the words of those that fail. Logs are read only after a failed test.
+# Uses: manifest_copies
+
+# listens <port>: is it among the hexadecimal ports in $listening?
+listens() {
+	case $listening in
+	*"$1"*) return 0 ;;
+	esac
+	return 1
+}
+
+test_disks() {
+	section unwritable
+	for directory in /var/lib/kubelet /var/lib/containerd /var/lib/etcd; do
+		[ ! -d "$R$directory" ] || [ -w "$R$directory" ] || printf '%s\n' "$directory"
+	done
+	[ -e "$S/owner" ] || return 0
+	# After an error, XFS and newer versions of ext4 refuse writes but stay mounted as writable. This opens a file and writes nothing.
+	case $(LC_ALL=C timeout 3 dd if=/dev/null of="$S/owner" conv=nocreat,notrunc 2>&1) in
+	*'Read-only file system'* | *'Input/output error'*) echo /var/lib/sealcluster ;;
+	esac
+}
+
+# Other errors, such as a crictl that is too old for the runtime, say nothing about the runtime.
+test_runtime() {
+	socket=$R/run/containerd/containerd.sock
+	[ -S "$socket" ] || return 0
+	said=$(timeout 8 crictl -r "unix://$socket" -i "unix://$socket" -t 7s pods -q --latest 2>&1)
+	case "$? $said" in
+	'124 '* | *'code = DeadlineExceeded'* | *'code = Unavailable'*)
+		runtime_silent=1
+		section runtime-silent
+		;;
+	esac
+}
+
+# test_units <their states> <unit>...
+test_units() {
+	states=$1
+	shift
+	for state in $states; do
+		case "$1 $state" in
+		*' activating' | *' failed') show_unit_log "$1" ;;
+		'kubelet.service active') kubelet_listens || show_unit_log "$1" ;;
+		esac
+		shift
+	done
+}
+
+# A kubelet that crashes is active for a moment after each start. One with a port of its own is not tested.
+kubelet_listens() {
+	listens 280A || grep -q -s -E '^port:|--port[= ]' "$R/var/lib/kubelet/config.yaml" "$R/var/lib/kubelet/kubeadm-flags.env"
+}
+
+show_unit_log() {
+	section unit-log "${1%.service}"
+	timeout 3 journalctl -q -u "$1" -n 50 --no-pager -o cat | cut -c 1-1000
+}
+
+# test_static_pods <lines with name and hexadecimal port>
+test_static_pods() {
+	printf '%s\n' "$1" | while read -r name port; do
+		[ -f "$R/etc/kubernetes/manifests/$name.yaml" ] && ! listens "$port" || continue
+		if manifest_is_damaged "$name.yaml"; then
+			section damaged-manifest "$name.yaml"
+		elif [ -z "${runtime_silent:-}" ]; then
+			container=$(timeout 2 crictl ps -a -q --name "^$name\$" --label io.kubernetes.pod.namespace=kube-system | head -n 1)
+			[ -z "$container" ] || show_container 2 "$container" static-pod "$name"
+		fi
+	done
+	section own-elections
+	(cd "$R/etc/kubernetes/manifests" && grep -l -E -e '^[^#]*--leader-elect(=[fF0]|-resource-name)' kube-*.yaml)
+}
+
+# show_container <seconds> <id> <title>...: its name, restarts, exit code and the runtime's message, then its last lines.
+show_container() {
+	seconds=$1 container=$2
+	shift 2
+	section "$@"
+	timeout "$seconds" crictl inspect -o go-template \
+		--template '{{with .status}}{{.metadata.name}} {{.metadata.attempt}} {{.exitCode}} {{.message}}{{end}}' "$container" &&
+		said=$(timeout "$seconds" crictl logs --tail 3 "$container" 2>&1) && printf '\n%s\n' "$said" | cut -c 1-1000
+}
+
+# has_images <directory of a registry's tree>: does it have a blob, and a repository besides that of our parts?
+has_images() {
+	found=''
+	for repository in "$1"/repositories/* "$1"/repositories/sealcluster/*; do
+		case ${repository#"$1"/repositories/} in
+		sealcluster | sealcluster/parts) ;;
+		*) [ ! -d "$repository" ] || found=1 ;;
+		esac
+	done
+	[ -n "$found" ] || return 1
+	for prefix in "$1"/blobs/sha256/*; do
+		for blob in "$prefix"/*/data; do [ ! -f "$blob" ] || return 0; done
+	done
+	return 1
+}
