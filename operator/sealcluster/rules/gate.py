@@ -80,14 +80,14 @@ class Gate:
             else:
                 actions.append(action)
         problems = [problem for problem in plan.problems if self._is_relevant(problem, default)]
-        if self._set_aside and _needs_every_host(default):
+        if self._set_aside and all(_needs_every_host(permit_of(action), action) for action in actions):
             problems += self._maintenance_problems(actions, title)
         total = max(plan.done, plan.total - len(left_out)) if left_out else plan.total
         return replace(plan, actions=tuple(actions), problems=tuple(problems), total=total)
 
     def _wait_for_return(self, permit: Permit, action: Action) -> Wait | None:
         """Return the wait for a person, if work for the whole cluster waits for something on a host in maintenance."""
-        awaited = action.awaited if self._set_aside and _needs_every_host(permit) else None
+        awaited = action.awaited if self._set_aside and _needs_every_host(permit, action) else None
         return waits.maintenance(awaited.host) if awaited is not None and awaited.host in self._set_aside else None
 
     def _is_postponed(self, permit: Permit, host: str) -> bool:
@@ -113,9 +113,10 @@ class Gate:
         return problems
 
 
-def _needs_every_host(permit: Permit) -> bool:
-    """Return True for work that a host in maintenance holds up."""
-    return not permit.concerns_only_its_host and Activity.MAINTENANCE not in permit.during
+def _needs_every_host(permit: Permit, action: Action) -> bool:
+    """Return True for work that a host in maintenance holds up. An action without a host is always work for the cluster."""
+    is_for_cluster = not permit.concerns_only_its_host or not action.host
+    return is_for_cluster and Activity.MAINTENANCE not in permit.during
 
 
 def _missing_inputs(view: ClusterView) -> dict[Input, Wait]:

@@ -72,6 +72,11 @@ def test_work_for_the_cluster_names_the_maintenance_that_it_waits_for():
     assert [problem.message for problem in plan.problems] == ["working cannot finish while m2 is in maintenance"]
 
 
+def test_an_action_without_a_host_is_work_for_the_cluster():
+    plan = admitted(BUSY[Activity.MAINTENANCE](), HOST_WORK, replace(WORK, host="", waiting_for=waits.answer("m2")))
+    assert [problem.reason for problem in plan.problems] == ["HostInMaintenance"]
+
+
 def test_a_restore_gets_the_hosts_in_maintenance_too():
     view = with_host(BUSY[Activity.RESTORE](), spec={"maintenance": True})
     assert admitted(view, UPKEEP.also_during(Activity.RESTORE)).actions == (WORK,)
