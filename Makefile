@@ -151,7 +151,6 @@ sim: $(STAMP) ## simulated creations and upgrades with faults, and overlapping o
 	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --adopted
 	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --dead-hosts
 	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --secrets
-	for first in 20000 $$(seq 40000 10000 130000); do $(BIN)/python -m simulator.run --seed $$(($(SEED) + first)) --runs $(RUNS) --jobs $(JOBS) --day-two; done
 
 sim-managers: $(STAMP) ## two state directories, kubectl, outages, take-backs and handovers: make sim-managers SEED=1 RUNS=200
 	SEALCLUSTER_SEEDS=$(SEED):$(RUNS) $(BIN)/pytest -q -n $(JOBS) tests/unit/cli/test_two_directories.py

@@ -13,8 +13,8 @@ import signal
 import sys
 import traceback
 import warnings
-from collections.abc import Callable, Sequence
-from typing import Any, BinaryIO, TypeVar
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Any, BinaryIO, TypeVar, cast
 
 T = TypeVar("T")
 Sides = Callable[[int], Sequence[str]]
@@ -61,6 +61,23 @@ def failure_in_copy(work: Callable[[], object]) -> str:
         ignored.append(traceback.format_exc())
     forks.end_copy("\n".join(ignored), None)
     raise AssertionError("a copy has gone on")
+
+
+async def result_in_copy(work: Callable[[], Awaitable[T]]) -> T:
+    """Await the work in a copy of this process, and return its result. No time passes in the original."""
+    forks, loop = _Forks(), asyncio.get_running_loop()
+    answer = forks.fork()
+    if answer is None:
+        gc.freeze()
+        asyncio._set_running_loop(loop)  # asyncio forgets the loop in a new process
+        try:
+            forks.end_copy("", await work())
+        finally:
+            forks.end_copy(traceback.format_exc(), None)
+    assert answer is not None
+    failure, result = _unpack(answer)
+    assert not failure, failure
+    return cast("T", result)
 
 
 def _unpack(answer: bytes) -> tuple[str, Any]:

@@ -16,7 +16,11 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 
-from simulator import adopted_clusters, day_two, dead_hosts, random_scenario, scenarios, specs
+from simulator import adopted_clusters, dead_hosts, random_scenario, scenarios, specs
+from simulator.day_two import batch
+from simulator.day_two.drawing import drawn
+from simulator.day_two.runner import by_cluster
+from simulator.day_two.scenario import scenarios_in
 from simulator.model.images import FAR, NEWER
 from simulator.scenarios import Scenario, sweep
 
@@ -31,6 +35,10 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument("--upgrade", action="store_true", help="the faults hit the upgrade of a finished cluster")
     parser.add_argument("--secrets", action="store_true", help="the spec has every kind of Secret, and whatever fails quotes them")
     parser.add_argument("--day-two", action="store_true", help="overlapping operations on a running cluster instead of faults")
+    parser.add_argument("--scenario", metavar="LINE", help="run the overlapping operations of this line, or with -, of each line of stdin")
+    parser.add_argument(
+        "--shrink", action="store_true", help="leave out the operations that a failure of --day-two or --scenario does not need"
+    )
     parser.add_argument("--dead-hosts", action="store_true", help="hosts die while BMCs misbehave and operators are killed")
     parser.add_argument(
         "--adopted", action="store_true", help="clusters of other tools, with random differences, are adopted and converted"
@@ -48,7 +56,15 @@ def main(arguments: list[str] | None = None) -> int:
         logging.disable(logging.CRITICAL)
     if options.crash:
         return _crashes(scenario(options.crash, options.control_planes, options.workers, options.seed), options.every)
-    return _runs(options)
+    if not options.day_two and not options.scenario:
+        return _runs(options)
+    try:
+        lines = sys.stdin.read() if options.scenario == "-" else options.scenario
+        chosen = scenarios_in(lines) if options.scenario else map(drawn, range(options.seed, options.seed + options.runs))
+        groups = by_cluster(chosen)
+    except ValueError as error:
+        parser.error(str(error))
+    return batch.run(groups, options.jobs, trace=options.trace, shrink=options.shrink)
 
 
 def scenario(kind: str, control_planes: int, workers: int, seed: int) -> Scenario:
@@ -111,7 +127,7 @@ def _outcomes(options: argparse.Namespace) -> Iterator[tuple[scenarios.Outcome, 
     """Outcomes in the order of their seeds. Scenarios are independent, so processes can share them."""
     seeds = range(options.seed, options.seed + options.runs)
     run: Callable[[int], tuple[scenarios.Outcome, Counter[str]]]
-    run = day_two.run if options.day_two else partial(random_scenario.run, upgrade=options.upgrade, secrets=options.secrets)
+    run = partial(random_scenario.run, upgrade=options.upgrade, secrets=options.secrets)
     run = adopted_clusters.run if options.adopted else run
     run = dead_hosts.run if options.dead_hosts else run
     if options.jobs == 1:

@@ -17,6 +17,7 @@ from sealcluster.core.ports import PKI
 from sealcluster.core.requests import with_served, with_served_digests
 from sealcluster.core.state import EncryptionRecord, Pending, RestoreRecord, RotationRecord, StateRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.pki.encryption import key_names
 from sealcluster.rules.etcd.restore import restore_digest, snapshot_of, source_of
 from sealcluster.rules.generations import RestoreStage, no_longer_claimed_hosts, unrecorded_restore, witnesses
 
@@ -41,8 +42,17 @@ def without_superseded_work(state: StateRecord, view: ClusterView, imported: PKI
     if imported.encryption != ours.encryption:
         request = view.annotations.get(ROTATE_ENCRYPTION_KEY_ANNOTATION, state.encryption.request)
         state = with_served(state, ROTATE_ENCRYPTION_KEY_ANNOTATION, request)
-        state = replace(state, encryption=EncryptionRecord(request))
+        is_requested = ROTATE_ENCRYPTION_KEY_ANNOTATION in view.annotations
+        state = replace(state, encryption=EncryptionRecord(request, _newest_added_key(ours, imported) if is_requested else ""))
     return state
+
+
+def _newest_added_key(ours: PKI, imported: PKI) -> str:
+    """Return the name of the last key that newer records have added. Its rotation may be unfinished, and is safe to repeat."""
+    if not ours.encryption or not imported.encryption:
+        return ""
+    added = set(key_names(imported.encryption)) - set(key_names(ours.encryption))
+    return max(added, key=lambda name: (len(name), name), default="")
 
 
 def _after_restore(state: StateRecord, view: ClusterView, request_digest: str, stage: str) -> StateRecord:

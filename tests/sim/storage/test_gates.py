@@ -7,7 +7,6 @@ import pytest
 
 from sealcluster.api import ROTATE_AUTHORITIES_ANNOTATION, Reason
 from sealcluster.api.conditions import ConditionType as C
-from sealcluster.rules import disruption
 from sim.simulate import cluster, simulate
 from simulator import add_ons, day_two
 from simulator.model.volumes import GATE, ReplicatedStorage, add_local_volume
@@ -69,14 +68,6 @@ def test_without_the_gate_a_volume_loses_its_last_replica(gates):
 
     with pytest.raises(AssertionError, match="has lost its last healthy replica"):
         simulate(cluster(*HOSTS), scenario)
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("seed", [70001, 70002])
-def test_random_operations_keep_a_replica_only_with_the_gate(monkeypatch, seed):
-    assert day_two.run(seed)[0].problems == []
-    monkeypatch.setattr(disruption, "reason_to_await_gates", lambda *_arguments: None)
-    assert "has lost its last healthy replica" in "; ".join(day_two.run(seed)[0].problems)
 
 
 @pytest.mark.thorough

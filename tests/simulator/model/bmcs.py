@@ -86,7 +86,8 @@ class ModelBmcs:
     async def _connect(self, target: BmcTarget) -> Bmc:
         bmc = self.of(target.address.removesuffix(".bmc"))
         await asyncio.sleep(self._model.timing.sample("connect", target.address))
-        if not bmc.answers or bmc.machine not in self._model.machines:
+        is_cut_off = target.bastion is not None and not self._model.network.bastion_answers
+        if is_cut_off or not bmc.answers or bmc.machine not in self._model.machines:
             await asyncio.sleep(TIMEOUT)
             raise TransientError(f"reading the BMC of {target.host}: timed out", reason=Reason.BMC_UNAVAILABLE, host=target.host)
         if bmc.has_old_ciphers and not target.legacy_ciphers:

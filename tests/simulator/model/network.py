@@ -40,6 +40,7 @@ class Network:
     """Address of the bastion, if machines can only be reached through one."""
     bastion_key: str = "ssh-ed25519 AAAAbastion1"
     """The bastion's host key."""
+    bastion_answers: bool = True
     external: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """Addresses of external load balancers, with their backend addresses."""
     names: dict[str, str] = field(default_factory=dict)
@@ -85,7 +86,7 @@ class Network:
 
     def operator_reaches(self, machine: Machine) -> bool:
         """True if the operator can reach this machine."""
-        return machine.powered and machine.name not in self.cut and machine.name not in self.isolated
+        return self.bastion_answers and machine.powered and machine.name not in self.cut and machine.name not in self.isolated
 
     def reaches(self, source: Machine, target: Machine) -> bool:
         """True if one machine can reach another."""

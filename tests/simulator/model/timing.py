@@ -34,6 +34,11 @@ class Timing:
         self.scale = scale
         self._generators: dict[str, random.Random] = {}
 
+    def reseed(self, seed: int) -> None:
+        """Draw all further durations from this seed."""
+        self.seed = seed
+        self._generators.clear()
+
     def sample(self, kind: str, subject: str = "") -> float:
         """Seconds that this work takes this time on this machine."""
         low, high = RANGES[kind]

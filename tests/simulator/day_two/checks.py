@@ -17,7 +17,7 @@ from simulator.model.machine import ETCD_DATA, KUBELET_AUTHORITY, KUBELET_CERTIF
 from simulator.model.volumes import ReplicatedStorage
 from simulator.simulation import Simulation
 
-_keys = lru_cache(maxsize=64)(encryption_keys)
+keys_in = lru_cache(maxsize=64)(encryption_keys)
 
 
 @lru_cache(maxsize=256)
@@ -109,7 +109,7 @@ class Checks:
 
     def _lost_keys(self, servers: list[Machine]) -> Iterator[str]:
         """Secrets and snapshots need every key that an API server has ever encrypted with."""
-        found = {m.name: _keys(m.files.text(ENCRYPTION_PATH)) for m in servers}
+        found = {m.name: keys_in(m.files.text(ENCRYPTION_PATH)) for m in servers}
         self._used_keys.update(keys[0] for keys in found.values() if keys)
         for name, keys in found.items():
             if not self._used_keys <= set(keys):
@@ -158,7 +158,7 @@ class Checks:
             if not has_own and not host.maintenance:
                 yield f"Ready although {host.name} lacks its own kubelet settings"
         own_keys = not report.view.state.adopted  # an adoption warns that the keys of another tool are not in the records
-        if own_keys and not self._used_keys <= set(_keys(pki.encryption)):
+        if own_keys and not self._used_keys <= set(keys_in(pki.encryption)):
             yield "Ready although the records lack a key that has encrypted Secrets"
 
 

@@ -1,0 +1,96 @@
+"""The scenarios notice a defect: with any one of these safeguards switched off, a short one fails."""
+
+from typing import NamedTuple
+
+import pytest
+
+from simulator.day_two.runner import run
+from simulator.day_two.scenario import Scenario
+
+
+class Safeguard(NamedTuple):
+    patches: dict[str, object]
+    """What switches it off, by the name below `sealcluster`."""
+    scenario: str
+    violation: str
+
+
+def nothing(*_arguments, **_more):
+    return None
+
+
+def none_of_them(*_arguments):
+    return ()
+
+
+async def no_review(_guard, _view):
+    return False
+
+
+SAFEGUARDS = {
+    "no host is stopped that the quorum needs": Safeguard(
+        {"core.quorum._majority": lambda _voters: 1},
+        "3+0 plain outside-operator 1 bmcs,power-loss,power-cycle",
+        "costs etcd its quorum",
+    ),
+    "control-plane hosts stop one at a time": Safeguard(
+        {"rules.disruption._CHECKS": {}},
+        "3+0 plain outside-operator 1 tuned-etcd,rotate-authorities",
+        "quorum",
+    ),
+    "old records are held": Safeguard(
+        {"engine.records_guard.RecordsGuard.review": no_review},
+        "1+1 plain outside-operator 3 add-host,rotate-authorities,old-records",
+        "the kubelet on w1 refuses the API server on m1",
+    ),
+    "a removal waits for its approval": Safeguard(
+        {"engine.admission.unapproved_removal": nothing},
+        "1+1 plain outside-operator 1 removal-approval,short-list",
+        "left without an approval",
+    ),
+    "a PDB holds a power cut back": Safeguard(
+        {"rules.power.outages.is_drained": lambda _host: True},
+        "1+1 plain outside-operator 2 bmcs,pdb,power-cycle",
+        "is cut although a PDB protects its pods",
+    ),
+    "every served request is remembered": Safeguard(
+        {"core.requests.with_served_digests": lambda state, *_more: state},
+        "1+0 plain outside-operator 3 rotate-authorities,rotate-authorities,replayed-annotations",
+        "requests have replaced the certificate authorities",
+    ),
+    "a restore is followed by the spec's configuration": Safeguard(
+        {"phases.etcd_restore.pending_after_restore": none_of_them},
+        "1+0 plain outside-operator 1 upgrade,newer-snapshots,restore",
+        "Ready although hosts would join with v1.34.4",
+    ),
+    "images in use stay in the registry under any name": Safeguard(
+        {"rules.prune_registry.short_name": str},
+        "1+0 plain outside-operator 1 packed-images,image-user,packed-images,newer-snapshots,newer-snapshots",
+        "which the cluster needs",
+    ),
+    "drains wait for storage": Safeguard(
+        {"rules.disruption.reason_to_await_gates": nothing},
+        "1+2 plain outside-operator 1 storage,task",
+        "has lost its last healthy replica",
+    ),
+    "feature gates are checked before an upgrade": Safeguard(
+        {"rules.rollout.flag_check.questions": none_of_them},
+        "1+0 plain outside-operator 1 dropped-gate",
+        "is upgraded with settings that v1.35.2 refuses",
+    ),
+    "an add-on loses data only with consent": Safeguard(
+        {"phases.steps.add_ons.refusals": lambda *_arguments: []},
+        "1+0 plain outside-operator 1 entry,entry,entry",
+        "has ",
+    ),
+}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("name", SAFEGUARDS)
+def test_a_scenario_fails_only_without_the_safeguard(monkeypatch, name):
+    patches, line, violation = SAFEGUARDS[name]
+    assert run(Scenario.parse(line)).problems == []
+    for target, replacement in patches.items():
+        monkeypatch.setattr(f"sealcluster.{target}", replacement)
+    assert violation in "; ".join(run(Scenario.parse(line)).problems)

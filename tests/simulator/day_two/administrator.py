@@ -1,0 +1,184 @@
+"""The person who edits the cluster: what they know, and the few things that every operation is made of."""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+import random
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, SealClusterSpec
+from sealcluster.api.remedies import ManagedBy
+from sealcluster.core.ports import PKI
+from sealcluster.core.state import StateRecord
+from sealcluster.status.report import Report
+from simulator import specs
+from simulator.day_two import STEP
+from simulator.day_two.checks import Checks
+from simulator.day_two.lasting import Fault
+from simulator.day_two.manager import ManagedSimulation, Manager
+from simulator.day_two.outcomes import Outcomes
+from simulator.day_two.power_checks import CheckedBmcs
+from simulator.dead_hosts import PowerChecks
+from simulator.model import bmcs
+from simulator.model.kube import ModelKube
+from simulator.model.machine import Machine
+
+Entry = dict[str, Any]
+"""An entry of spec.hosts or spec.images."""
+
+
+class Administrator:
+    """A person with a manifest in Git, backups of the records, and access to the machines."""
+
+    def __init__(self, sim: ManagedSimulation, manager: ManagedBy) -> None:
+        assert sim.desired is not None
+        self.sim, self.model = sim, sim.model
+        self.rng = random.Random(0)
+        """Each operation gets its own, so that it keeps its details when others are left out."""
+        self.manager, self.checks, self.outcomes = Manager(sim, manager), Checks(sim), Outcomes(sim)
+        self.spec: dict[str, Any] = sim.desired.spec.dump()
+        self.faults: list[Fault] = []
+        self.commits: list[dict[str, str]] = []
+        """The annotations at earlier times."""
+        self.records: list[tuple[str | None, PKI | None, str | None]] = []
+        """State record, keys and kubeconfig at earlier times."""
+        self.lost: set[str] = set()
+        """Machines that never return."""
+        self.given_up: set[str] = set()
+        """Machines that were acknowledged as lost. Nobody cleans them."""
+        self.removed: dict[str, Entry] = {}
+        """Entries that were taken out of spec.hosts."""
+        self.issuer = ""
+        """What the authentication file names."""
+        self.retried_at = float("-inf")
+        self._values = 0
+        sim.bmcs = CheckedBmcs(sim)
+        self._power = PowerChecks(sim)
+        sim.on_report = self._check
+
+    def _check(self, report: Report) -> None:
+        self.checks.report(report)
+        self.outcomes.report(report)
+        self._power.report(report)
+
+    # --- acting -------------------------------------------------------------------------------------------------------
+    def apply(self, asked: Mapping[str, str] | None = None) -> None:
+        """Apply the manifest, and make the requests for which these annotations stand."""
+        control_plane = [host for host in self.hosts if "control-plane" in host["roles"]]
+        for host in control_plane if len(control_plane) < 3 else ():  # validation refuses to set one of them aside
+            host["maintenance"] = False
+        for annotation, value in (asked or {}).items():
+            self.outcomes.expect(annotation, value)
+            if annotation == ACKNOWLEDGE_LOST_ANNOTATION:
+                self.given_up.update(pair.partition("=")[0] for pair in value.split(","))
+        self.manager.send(SealClusterSpec.model_validate(copy.deepcopy(self.spec)), asked or {})
+
+    def retry(self) -> None:
+        """Run `sealcluster retry`."""
+        self.manager.retry, self.retried_at = self.new_value(), self.model.now()
+        self.apply()
+
+    def withdraw(self, annotation: str) -> None:
+        """Remove an annotation."""
+        self.manager.annotations.pop(annotation, None)
+        self.apply()
+
+    def set_version(self, version: str) -> None:
+        """Ask for this version of Kubernetes. In an adopted cluster, the first image asks for the conversion."""
+        images = self.spec.get("images") or [{"name": "kubernetes", "ref": "kubernetes:"}]
+        images[0]["ref"] = f"{images[0]['ref'].rpartition(':')[0]}:{version}"
+        self.spec["images"] = images
+        self.apply()
+
+    def set_kubeadm(self, **sections: object) -> None:
+        """Replace these sections of spec.kubeadm in the manifest."""
+        self.spec["kubeadm"] = {**self.spec["kubeadm"], **sections}
+
+    def add_host(self, name: str, number: int, role: str) -> None:
+        """Add a new machine to the manifest, with its BMC if the others have one."""
+        more = {"bmc": bmcs.entry(name)} if self.spec.get("hostRepair") else {}
+        self.hosts.append(specs.host(name, number, role, **more))
+
+    def give_up(self, name: str) -> None:
+        """Take a host out of the spec, and acknowledge that it is lost."""
+        if not self.manager.deleting:
+            self.spec["hosts"] = [host for host in self.hosts if host["name"] != name]
+        pairs = (f"{each}={self.model.machine(each).machine_id}" for each in sorted({name, *self.given_up}))
+        self.apply({ACKNOWLEDGE_LOST_ANNOTATION: ",".join(pairs)})
+
+    async def restart(self, pause: float = 0.0) -> None:
+        """Kill the operator or the command, and let the next one start after this pause."""
+        await self.manager.stop()
+        await asyncio.sleep(pause)
+        if self.manager.by_commands:
+            self.retry()
+
+    def remember(self) -> None:
+        """Commit the annotations, and back up the records."""
+        management = self.sim.management
+        self.commits.append(dict(self.manager.annotations))
+        self.records.append((management.state, management.pki, management.kubeconfig))
+
+    def new_value(self) -> str:
+        """Return a number that was not used before."""
+        self._values += 1
+        return str(self._values)
+
+    async def wait(self, seconds: float, until: Callable[[Report], bool] = lambda _report: False) -> bool:
+        """Check the model while time passes. Return True if a report on the newest manifest has ended the wait."""
+        await self.manager.step()
+        for _ in range(round(seconds / STEP)):
+            await asyncio.sleep(STEP)
+            self.checks.model()
+            del self.sim.operators[-1].reports[:-1]
+            await self.manager.step()
+            if (report := self.manager.report()) is not None and until(report):
+                return True
+        return False
+
+    async def until_ready(self, seconds: float) -> bool:
+        """Wait until the cluster is Ready, but at most for this long. Return True if it is."""
+        return await self.wait(seconds, until=lambda report: report.ready)
+
+    # --- knowing ------------------------------------------------------------------------------------------------------
+    @property
+    def hosts(self) -> list[Entry]:
+        """The entries of spec.hosts in the manifest."""
+        hosts: list[Entry] = self.spec["hosts"]
+        return hosts
+
+    @property
+    def kube(self) -> ModelKube:
+        """The actual state of the cluster."""
+        kube = self.model.kube_of(self.sim.state_id())
+        assert kube is not None
+        return kube
+
+    def entry(self, name: str) -> Entry | None:
+        """Return the host's entry in the manifest, if it has one."""
+        return next((host for host in self.hosts if host["name"] == name), None)
+
+    def any_host(self) -> str:
+        """Return the name of a host of the manifest that is not lost."""
+        return str(self.rng.choice([host["name"] for host in self.hosts if host["name"] not in self.lost]))
+
+    def is_in_service(self, name: str) -> bool:
+        """Return True if the manifest has this host, and not in maintenance."""
+        entry = self.entry(name)
+        return entry is not None and not entry.get("maintenance")
+
+    def control_plane(self) -> list[Machine]:
+        """Return the machines of the manifest's control-plane hosts."""
+        return [self.model.machine(host["name"]) for host in self.hosts if "control-plane" in host["roles"]]
+
+    def dispensable_hosts(self) -> list[Entry]:
+        """Return the hosts without which a member of etcd stays that is not lost."""
+        members = {machine.name for machine in self.control_plane()} & {member.name for member in self.kube.etcd.voters()}
+        return [host for host in self.hosts if members - self.lost - {host["name"]}]
+
+    def has_foreign_hosts(self) -> bool:
+        """Return True until all hosts of an adopted cluster are converted. They cannot move, and depend on the first host."""
+        state = self.sim.management.state
+        return state is not None and any(entry.foreign for entry in StateRecord.loads(state).inventory.values())

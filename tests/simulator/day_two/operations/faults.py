@@ -1,0 +1,130 @@
+"""Faults of machines and networks. Each lasts until the status names it."""
+
+from __future__ import annotations
+
+from sealcluster.api.conditions import Reason
+from simulator import add_ons
+from simulator.day_two.administrator import Administrator
+from simulator.day_two.lasting import Fault, has_reason, names_host, network_names
+from simulator.model import lost_nodes
+from simulator.model.machine import Machine
+
+
+def stays_down(admin: Administrator, machine: Machine, delay: float = 0.0) -> None:
+    """Leave a machine that has stopped alone until the status names it."""
+    name, boots = machine.name, machine.boots
+    admin.faults.append(
+        Fault(
+            f"{name} is down",
+            names_host(name),
+            lambda: admin.model.power_on(machine),
+            lasts=lambda: machine.boots == boots and name not in admin.lost,
+            prevents_ready=lambda: admin.is_in_service(name),
+            delay=delay,
+        )
+    )
+
+
+async def lose_power(admin: Administrator) -> None:
+    """Cut the power of a machine. Sometimes a control-plane host is given up and replaced; it may return all the same."""
+    machine, members = admin.model.machine(admin.any_host()), admin.control_plane()
+    admin.model.power_off(machine)
+    stays_down(admin, machine)
+    is_replaceable = len(members) == 3 and machine in members and not (admin.given_up or admin.lost or admin.has_foreign_hosts())
+    if is_replaceable and admin.rng.random() < 0.5:
+        admin.add_host("m9", 9, "control-plane")
+        admin.give_up(machine.name)
+
+
+async def power_returns(admin: Administrator) -> None:
+    """Let the machines boot that have lost their power, also those that were given up since."""
+    for machine in admin.model.machines.values():
+        if machine.name not in admin.lost and not admin.sim.bmcs.of(machine.name).orders:
+            admin.model.power_on(machine)
+
+
+async def lose_host(admin: Administrator) -> None:
+    """Destroy a machine. It is given up at once, or when the status names it."""
+    names = [host["name"] for host in admin.dispensable_hosts() if host["name"] != "m1" or not admin.has_foreign_hosts()]
+    if not (names := [name for name in names if name not in admin.lost]):
+        return
+    name = admin.rng.choice(names)
+    admin.lost.add(name)
+    admin.model.power_off(admin.model.machine(name))
+    admin.sim.bmcs.of(name).boots = False
+    if admin.rng.random() < 0.5:
+        admin.give_up(name)
+        return
+    admin.faults.append(
+        Fault(f"{name} is lost", names_host(name), lambda: admin.give_up(name), prevents_ready=lambda: admin.is_in_service(name))
+    )
+
+
+async def lose_workloads(admin: Administrator) -> None:
+    """Give every host a pod with a network volume, and destroy one of them."""
+    api = add_ons.api(admin.sim)
+    for host in admin.hosts:
+        lost_nodes.add_attached_pod(api, host["name"], f"attached-{host['name']}")
+    await lose_host(admin)
+
+
+async def cut_link(admin: Administrator) -> None:
+    """Keep the manager from reaching a host that goes on working."""
+    name, cut = admin.any_host(), admin.model.network.cut
+    cut.add(name)
+    sign = names_host(name)
+    admin.faults.append(Fault(f"{name} is cut off", sign, lambda: cut.discard(name), prevents_ready=lambda: admin.is_in_service(name)))
+    await admin.wait(admin.rng.choice((5, 90)))
+
+
+async def stop_jump_host(admin: Administrator) -> None:
+    """Stop the jump host, so that no host and no BMC can be reached."""
+    network = admin.model.network
+    network.bastion_answers = False
+    sign = has_reason(Reason.HOST_UNREACHABLE)
+    admin.faults.append(
+        Fault("the jump host is down", sign, lambda: setattr(network, "bastion_answers", True), prevents_ready=lambda: True)
+    )
+    await admin.wait(admin.rng.choice((5, 90)))
+
+
+async def fill_etcd(admin: Administrator) -> None:
+    """Let a client fill etcd with objects that only a person can delete."""
+    etcd = admin.kube.etcd
+    if etcd.alarms:
+        return
+    etcd.alarm = True
+    admin.faults.append(
+        Fault(
+            "etcd is full",
+            has_reason(Reason.ETCD_FULL),
+            lambda: setattr(etcd, "alarm", False),
+            prevents_ready=lambda: admin.kube.etcd is etcd,
+        )
+    )
+
+
+def _break_pod_traffic(admin: Administrator, broken: set[str], what: str) -> None:
+    name = admin.any_host()
+    broken.add(name)
+
+    def separates_pods() -> bool:
+        return admin.is_in_service(name) and sum(admin.is_in_service(host["name"]) for host in admin.hosts) > 1
+
+    admin.faults.append(Fault(f"{name} {what}", network_names(name), lambda: broken.discard(name), prevents_ready=separates_pods))
+
+
+async def close_tunnel(admin: Administrator) -> None:
+    """Let a firewall in front of one host drop the packets of the pod network."""
+    _break_pod_traffic(admin, admin.model.control_planes.pod_network.closed_tunnels, "has a closed tunnel")
+
+
+async def stop_forwarding(admin: Administrator) -> None:
+    """Let a hardening agent keep one host from forwarding."""
+    _break_pod_traffic(admin, admin.model.control_planes.pod_network.not_forwarding, "does not forward")
+
+
+async def delete_network(admin: Administrator) -> None:
+    """Delete the DaemonSet of the pod network."""
+    admin.kube.network_deleted = True
+    await admin.wait(120, until=lambda report: not report.ready)

@@ -1,0 +1,59 @@
+"""BMCs, and what people and SealCluster do with them."""
+
+from __future__ import annotations
+
+from sealcluster.api import POWER_ANNOTATION
+from simulator.day_two.administrator import Administrator
+from simulator.day_two.lasting import Fault, names_host
+from simulator.day_two.operations.faults import stays_down
+from simulator.model import bmcs
+
+TIME_FOR_A_REPAIR = 180.0
+"""Seconds for which the administrator leaves a frozen host to `spec.hostRepair`."""
+
+
+async def name_bmcs(admin: Administrator) -> None:
+    """Give every host its BMC, ask for repairs, and give the BMCs time to be checked."""
+    for host in admin.hosts:
+        host["bmc"] = bmcs.entry(host["name"])
+    admin.spec["hostRepair"] = {"after": "1m"}
+    admin.apply()
+    await admin.wait(20, until=lambda report: len(report.view.state.bmcs) == len(admin.hosts))
+
+
+def _ask(admin: Administrator, verb: str, name: str) -> None:
+    admin.apply({POWER_ANNOTATION: f"{verb}:{name}@{admin.new_value()}"})
+
+
+async def switch_off(admin: Administrator) -> None:
+    """Ask to switch a host off. It stays off until it is in the way, or the cluster is Ready without it."""
+    workers = [host["name"] for host in admin.hosts if "worker" in host["roles"]]
+    name = admin.rng.choice(workers) if workers and len(admin.control_plane()) < 3 else admin.any_host()
+    _ask(admin, "off", name)
+
+    def end() -> None:
+        if admin.entry(name) is not None and name not in admin.given_up:
+            _ask(admin, "on", name)
+        else:
+            admin.model.power_on(admin.model.machine(name))
+
+    admin.faults.append(Fault(f"{name} is asked to be off", names_host(name), end, lambda: name not in admin.lost, is_wanted=True))
+
+
+async def switch_on(admin: Administrator) -> None:
+    """Ask to switch a host on, if possible one that is off."""
+    off = [host["name"] for host in admin.hosts if not admin.sim.bmcs.has_power(host["name"]) and host["name"] not in admin.lost]
+    _ask(admin, "on", admin.rng.choice(off) if off else admin.any_host())
+
+
+async def cycle(admin: Administrator) -> None:
+    """Ask to switch a host off and on."""
+    _ask(admin, "cycle", admin.any_host())
+
+
+async def freeze(admin: Administrator) -> None:
+    """Stop a machine while it keeps its power."""
+    machine = admin.model.machine(admin.any_host())
+    if machine.powered:
+        admin.sim.bmcs.freeze(machine.name)
+        stays_down(admin, machine, delay=0.0 if admin.manager.by_commands else TIME_FOR_A_REPAIR)
