@@ -189,7 +189,9 @@ class ImageResolver:
         """Return all that the resolved images and their records depend on, apart from the upgrade path."""
         keeping = ("", "kept by hosts" if self._observer.state.keeps_images else "")
         supplied = ("", self._observer.desired.annotations.get(SUPPLIED_IMAGES_ANNOTATION, ""))
-        return (*_references(self._observer.desired.spec, self._observer.config_texts), keeping, supplied)
+        spec = self._observer.desired.spec
+        may_be_missing = ("", " ".join(str(entry.name) for entry in spec.images if entry.is_removed))
+        return (*_references(spec, self._observer.config_texts), keeping, supplied, may_be_missing)
 
     def _check_rendering(self, arch: str, images: tuple[ImageInfo, ...]) -> None:
         """Raise SealError if kubeadm's configuration, or a new cluster's add-ons, cannot be rendered from these images.

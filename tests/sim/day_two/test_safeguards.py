@@ -34,9 +34,12 @@ SAFEGUARDS = {
         "costs etcd its quorum",
     ),
     "control-plane hosts stop one at a time": Safeguard(
-        {"rules.disruption._CHECKS": {}},
-        "3+0 plain outside-operator 1 tuned-etcd,rotate-authorities",
-        "quorum",
+        {
+            "rules.disruption.first_obstacle": nothing,
+            "phases.certificates.Certificates._one_host_at_a_time": lambda _phase, _view, actions: tuple(actions),
+        },
+        "3+0 plain outside-operator 1 renewal",
+        "controllers are restarted while",
     ),
     "old records are held": Safeguard(
         {"engine.records_guard.RecordsGuard.review": no_review},
@@ -79,9 +82,9 @@ SAFEGUARDS = {
         "is upgraded with settings that v1.35.2 refuses",
     ),
     "an add-on loses data only with consent": Safeguard(
-        {"phases.steps.add_ons.refusals": lambda *_arguments: []},
+        {"rules.add_ons.consent._refuse_losses": nothing},
         "1+0 plain outside-operator 1 entry,entry,entry",
-        "has ",
+        "has deleted the PersistentVolumeClaim",
     ),
 }
 
