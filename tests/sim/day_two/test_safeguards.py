@@ -83,7 +83,7 @@ SAFEGUARDS = {
     ),
     "an add-on loses data only with consent": Safeguard(
         {"rules.add_ons.consent._refuse_losses": nothing},
-        "1+0 plain outside-operator 1 entry,entry,entry",
+        "1+0 plain outside-operator 8 entry,entry,entry,entry",
         "has deleted the PersistentVolumeClaim",
     ),
 }
