@@ -41,6 +41,11 @@ SAFEGUARDS = {
         "3+0 plain outside-operator 1 renewal",
         "controllers are restarted while",
     ),
+    "actions wait for the activities that they do not allow": Safeguard(
+        {"rules.gate.Gate.conflicts": lambda *_arguments: []},
+        "1+1 plain outside-operator 1 maintenance,rotate-authorities",
+        "the kubelet of w1 is changed during its maintenance",
+    ),
     "old records are held": Safeguard(
         {"engine.records_guard.RecordsGuard.review": no_review},
         "1+1 plain outside-operator 3 add-host,rotate-authorities,old-records",

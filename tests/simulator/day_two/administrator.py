@@ -15,7 +15,7 @@ from sealcluster.core.state import StateRecord
 from sealcluster.status.report import Report
 from simulator import specs
 from simulator.day_two import STEP
-from simulator.day_two.checks import Checks
+from simulator.day_two.checks import Checks, hosts_in_service
 from simulator.day_two.lasting import Fault
 from simulator.day_two.manager import ManagedSimulation, Manager
 from simulator.day_two.outcomes import Outcomes
@@ -165,9 +165,9 @@ class Administrator:
         return str(self.rng.choice([host["name"] for host in self.hosts if host["name"] not in self.lost]))
 
     def is_in_service(self, name: str) -> bool:
-        """Return True if the manifest has this host, and not in maintenance."""
-        entry = self.entry(name)
-        return entry is not None and not entry.get("maintenance")
+        """Return True if the manifest has this host, and it is neither in maintenance nor switched off on request."""
+        assert self.sim.desired is not None
+        return any(host.name == name for host in hosts_in_service(self.sim, self.sim.desired.spec))
 
     def control_plane(self) -> list[Machine]:
         """Return the machines of the manifest's control-plane hosts."""

@@ -5,9 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import lru_cache
 
-from sealcluster.api import ClusterImage
+from sealcluster.api import ClusterImage, Host, SealClusterSpec
+from sealcluster.core.journal_steps import JOIN_JOB, SETTINGS_JOB, UPGRADE_JOB
+from sealcluster.core.state import MAINTENANCE, Cause
 from sealcluster.pki.encryption import encryption_keys
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
+from sealcluster.rules.certificates import KUBELET_TRUST_JOB
 from sealcluster.status.report import Report
 from simulator import add_ons, invariants, logins, upgrades
 from simulator.model import api_server_files, certificate_texts, kubelet
@@ -17,6 +20,10 @@ from simulator.model.machine import ETCD_DATA, KUBELET_AUTHORITY, KUBELET_CERTIF
 from simulator.model.volumes import ReplicatedStorage
 from simulator.simulation import Simulation
 
+_CHANGING_JOBS = (JOIN_JOB, SETTINGS_JOB, UPGRADE_JOB, KUBELET_TRUST_JOB)
+"""Jobs that restart a host's kubelet."""
+_TIME_TO_FINISH = 30.0
+"""Seconds after the drain for a maintenance in which an action that has begun may still start its next job."""
 keys_in = lru_cache(maxsize=64)(encryption_keys)
 
 
@@ -24,6 +31,12 @@ keys_in = lru_cache(maxsize=64)(encryption_keys)
 def _accepts(ca: str, certificate: str) -> bool:
     content = certificate_texts.read(certificate)
     return certificate_texts.identity(ca) in (content["issuer"], content["link"])
+
+
+def hosts_in_service(sim: Simulation, spec: SealClusterSpec) -> list[Host]:
+    """Return the hosts that a person has neither put into maintenance nor had switched off."""
+    off = {name for name, outage in sim.management.history[-1].outages.items() if outage.cause == Cause.OFF}
+    return [host for host in spec.hosts if not host.maintenance and host.name not in off]
 
 
 class Checks:
@@ -34,6 +47,8 @@ class Checks:
         self._used_keys: set[str] = set()
         self._newest_backup = 0.0
         self._authorities: set[str] = set()
+        self._set_aside: dict[str, tuple[float, int]] = {}
+        """For each host that is drained for its maintenance: since when, and how many changing jobs it has had."""
         self.storage: ReplicatedStorage | None = None
         self.rotations = 0
         """How often a person has asked for new certificate authorities."""
@@ -61,6 +76,7 @@ class Checks:
         self._record(self._refused_certificates(members, servers))
         self._record(self._displaced_backup())
         self._record(self._repeated_requests())
+        self._record(self._disturbed_maintenance())
         if any(api_server_files.UNKNOWN_FIELD.encode() in content for content in kube.api_server_files.values()):
             self._record(iter(["the cluster stores a file that API servers refuse"]))
 
@@ -141,6 +157,20 @@ class Checks:
         if len(self._authorities) > self.rotations + 1:
             yield f"{self.rotations} requests have replaced the certificate authorities {len(self._authorities) - 1} times"
 
+    def _disturbed_maintenance(self) -> Iterator[str]:
+        """A person works on a host in maintenance. Only a restore and a deletion need it all the same."""
+        sim, state = self._sim, self._sim.management.history[-1]
+        assert sim.desired is not None
+        needs_all_hosts = sim.desired.deleting or state.restore.running
+        drained = {name for name, entry in state.inventory.items() if entry.drained == MAINTENANCE and not needs_all_hosts}
+        before, self._set_aside, now = self._set_aside, {}, sim.model.now()
+        for name in (str(host.name) for host in sim.desired.spec.hosts if host.maintenance and host.name in drained):
+            jobs = sum(machine.startswith(f"{name}/") and step in _CHANGING_JOBS for machine, step, _, _ in sim.model.ledger.starts)
+            since, earlier_jobs = before.get(name, (now, jobs))
+            self._set_aside[name] = since, jobs
+            if jobs > earlier_jobs and now - since > _TIME_TO_FINISH:
+                yield f"the kubelet of {name} is changed during its maintenance"
+
     def _false_ready(self, report: Report) -> Iterator[str]:
         """Beyond `invariants`: everything runs the spec's version, and the records have the keys in use."""
         spec, pki = report.view.spec, self._sim.management.pki
@@ -149,13 +179,14 @@ class Checks:
         if not spec.images:  # an adopted cluster runs whatever it runs
             return
         version = str(spec.images[0].ref).rpartition(":")[2]
-        yield from upgrades.not_running([self._sim.model.machine(str(h.name)) for h in spec.hosts if not h.maintenance], version)
+        hosts = hosts_in_service(self._sim, spec)
+        yield from upgrades.not_running([self._sim.model.machine(str(host.name)) for host in hosts], version)
         if kube.version != version:
             yield f"Ready although hosts would join with {kube.version} instead of {version}"
-        for host in spec.hosts:
+        for host in hosts:
             settings = kubelet.settings(self._sim.model.machine(str(host.name)))
             has_own = all(settings.get(name) == value for name, value in (host.kubelet or {}).items())
-            if not has_own and not host.maintenance:
+            if not has_own:
                 yield f"Ready although {host.name} lacks its own kubelet settings"
         own_keys = not report.view.state.adopted  # an adoption warns that the keys of another tool are not in the records
         if own_keys and not self._used_keys <= set(keys_in(pki.encryption)):

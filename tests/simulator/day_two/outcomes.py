@@ -17,7 +17,7 @@ from sealcluster.rules.etcd.restore import RESTORE_JOB
 from sealcluster.rules.etcd.snapshots import REQUESTED_JOB
 from sealcluster.status.report import Report
 from sealcluster.status.requests import requests
-from simulator.day_two.checks import keys_in
+from simulator.day_two.checks import hosts_in_service, keys_in
 from simulator.model.machine import KUBELET_AUTHORITY, Machine
 from simulator.simulation import Simulation
 
@@ -27,18 +27,13 @@ Missing = Callable[[], str]
 
 def _in_service(sim: Simulation) -> list[Machine]:
     assert sim.desired is not None
-    return [sim.model.machine(str(host.name)) for host in sim.desired.spec.hosts if not host.maintenance]
+    return [sim.model.machine(str(host.name)) for host in hosts_in_service(sim, sim.desired.spec)]
 
 
 def _replaced(sim: Simulation, read: Callable[[Machine], str], complaint: str) -> Missing:
     """Expect that no host in service keeps what one of them has now."""
     former = {read(machine) for machine in _in_service(sim)} - {""}
-
-    def missing() -> str:
-        outages = sim.management.history[-1].outages
-        return next((f"{m.name} {complaint}" for m in _in_service(sim) if read(m) in former and m.name not in outages), "")
-
-    return missing
+    return lambda: next((f"{machine.name} {complaint}" for machine in _in_service(sim) if read(machine) in former), "")
 
 
 def _another_job(sim: Simulation, job: str, complaint: str) -> Missing:

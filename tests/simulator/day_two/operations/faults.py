@@ -51,7 +51,7 @@ async def lose_host(admin: Administrator) -> None:
     name = admin.rng.choice(names)
     admin.lost.add(name)
     admin.model.power_off(admin.model.machine(name))
-    admin.sim.bmcs.of(name).boots = False
+    vars(admin.sim.bmcs.of(name)).update(obeys=False, boots=False, hangs_at=0)
     if admin.rng.random() < 0.5:
         admin.give_up(name)
         return

@@ -34,10 +34,10 @@ async def switch_off(admin: Administrator) -> None:
     def end() -> None:
         if admin.entry(name) is not None and name not in admin.given_up:
             _ask(admin, "on", name)
-        else:
+        elif name not in admin.lost:
             admin.model.power_on(admin.model.machine(name))
 
-    admin.faults.append(Fault(f"{name} is asked to be off", names_host(name), end, lambda: name not in admin.lost, is_wanted=True))
+    admin.faults.append(Fault(f"{name} is asked to be off", names_host(name), end, is_wanted=True))
 
 
 async def switch_on(admin: Administrator) -> None:
