@@ -42,8 +42,13 @@ SAFEGUARDS = {
         "controllers are restarted while",
     ),
     "actions wait for the activities that they do not allow": Safeguard(
-        {"rules.gate.Gate.conflicts": lambda *_arguments: []},
-        "1+1 plain outside-operator 1 maintenance,rotate-authorities",
+        {"rules.gate.Gate.conflicts": none_of_them},
+        "1+0 plain outside-operator 7 restore,setting",
+        "a host is updated while etcd is being restored",
+    ),
+    "a host in maintenance is left alone": Safeguard(
+        {"rules.gate.Gate.conflicts": none_of_them, "rules.waits.maintenance": nothing},
+        "1+1 plain outside-operator 1 maintenance,newer-snapshots,rotate-authorities",
         "the kubelet of w1 is changed during its maintenance",
     ),
     "old records are held": Safeguard(

@@ -49,6 +49,7 @@ class Checks:
         self._authorities: set[str] = set()
         self._set_aside: dict[str, tuple[float, int]] = {}
         """For each host that is drained for its maintenance: since when, and how many changing jobs it has had."""
+        self._updates_before_restore: int | None = None
         self.storage: ReplicatedStorage | None = None
         self.rotations = 0
         """How often a person has asked for new certificate authorities."""
@@ -77,6 +78,7 @@ class Checks:
         self._record(self._displaced_backup())
         self._record(self._repeated_requests())
         self._record(self._disturbed_maintenance())
+        self._record(self._disturbed_restore())
         if any(api_server_files.UNKNOWN_FIELD.encode() in content for content in kube.api_server_files.values()):
             self._record(iter(["the cluster stores a file that API servers refuse"]))
 
@@ -170,6 +172,14 @@ class Checks:
             self._set_aside[name] = since, jobs
             if jobs > earlier_jobs and now - since > _TIME_TO_FINISH:
                 yield f"the kubelet of {name} is changed during its maintenance"
+
+    def _disturbed_restore(self) -> Iterator[str]:
+        """An update writes to the etcd that the restore is about to replace, and starts what that has stopped."""
+        before, self._updates_before_restore = self._updates_before_restore, None
+        if self._sim.management.history[-1].restore.running:
+            self._updates_before_restore = sum(step in (SETTINGS_JOB, UPGRADE_JOB) for _, step, _, _ in self._sim.model.ledger.starts)
+            if before is not None and self._updates_before_restore > before:
+                yield "a host is updated while etcd is being restored"
 
     def _false_ready(self, report: Report) -> Iterator[str]:
         """Beyond `invariants`: everything runs the spec's version, and the records have the keys in use."""
