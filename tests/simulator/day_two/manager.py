@@ -73,7 +73,7 @@ class Manager:
 
     def __init__(self, sim: ManagedSimulation, kind: ManagedBy) -> None:
         self._sim, self.kind = sim, kind
-        self.in_charge = kind if kind is ManagedBy.OUTSIDE_OPERATOR else ManagedBy.COMMAND_LINE
+        self.in_charge: ManagedBy = kind if kind is ManagedBy.OUTSIDE_OPERATOR else ManagedBy.COMMAND_LINE
         self.annotations: dict[str, str] = {}
         """Those of the SealCluster that an operator reads."""
         self.retry = ""

@@ -22,6 +22,7 @@ from sealcluster.status.report import Report
 from simulator import entry_edits
 from simulator.day_two import NEW_VERSION, OLD_VERSION
 from simulator.day_two.administrator import Administrator
+from simulator.day_two.lasting import mentions
 from simulator.model.programs import DROPPED_GATES
 
 BETWEEN_RETRIES = 120.0
@@ -143,7 +144,10 @@ def _make(admin: Administrator, asked: dict[str, str]) -> None:
 def _edit(admin: Administrator, problem: Problem, remedy: str) -> bool:
     """Follow a remedy that asks for an edit or for work on a machine. Return False if it asks for neither."""
     can_be_put_back = problem.host in admin.removed and problem.host not in admin.lost and not admin.manager.deleting
-    if can_be_put_back and ("put it into spec.hosts with that address" in remedy or "put its entry in spec.hosts back" in remedy):
+    has_moved = can_be_put_back and not mentions(problem.message, admin.model.machine(problem.host).address)
+    if (has_moved and "put it into spec.hosts with that address" in remedy) or (
+        can_be_put_back and "put its entry in spec.hosts back" in remedy
+    ):
         admin.hosts.append(admin.removed.pop(problem.host))
         admin.apply()
     elif _is_to_be_switched_on(admin, problem, remedy):
