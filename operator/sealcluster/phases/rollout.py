@@ -92,13 +92,15 @@ from sealcluster.rules.running_spec import needs_running_spec
 
 _UPDATING = HOST_WORK.needing(Input.API_SERVER_FILES, Input.REGISTRY_FILES, Input.TASK_SCRIPT, Input.ALL_IMAGES)
 _WITH_KUBEADM = _UPDATING.needing(Input.KUBEADM_CONFIG)
-_ON_ANY_MEMBER = _UPDATING.also_during(Activity.REMOVAL)
+_ON_ANY_MEMBER = _UPDATING.also_during(Activity.REMOVAL)  # its replacement joins only once it is upgraded
 CHECK_FLAGS = ActionType(flag_check.CHECK_ACTION, "check flags and feature gates against {subject}", Stops.NOTHING, permit=_ON_ANY_MEMBER)
 DRAIN = ActionType("drain", "drain for the update", Stops.PODS)
 UNDRAINED = ActionType("drain", "begin the update without a drain: its pods stay and may restart", Stops.PODS)
 UPGRADE = ActionType("upgrade", "upgrade Kubernetes", Stops.ETCD, permit=_WITH_KUBEADM)
-UPGRADE_CONTROL_PLANE = ActionType("upgrade-control-plane", "upgrade the control plane to {subject}", Stops.ETCD, permit=_WITH_KUBEADM)
-PATCH_ETCD = ActionType("patch-etcd", "update etcd to {subject}", Stops.ETCD)
+UPGRADE_CONTROL_PLANE = ActionType(
+    "upgrade-control-plane", "upgrade the control plane to {subject}", Stops.ETCD, permit=_ON_ANY_MEMBER.needing(Input.KUBEADM_CONFIG)
+)
+PATCH_ETCD = ActionType("patch-etcd", "update etcd to {subject}", Stops.ETCD, permit=_ON_ANY_MEMBER)
 RECONNECT = ActionType("reconnect", "detach kubelet and kube-proxy from a single API server", Stops.NOTHING)
 CONFIGURE = ActionType("configure", "change kubeadm settings", Stops.ETCD, permit=_WITH_KUBEADM)
 RUN = ActionType("run", "run the {subject} script", Stops.ETCD)
