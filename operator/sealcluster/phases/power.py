@@ -22,7 +22,7 @@ from sealcluster.phases.steps.switching import Switching
 from sealcluster.rules import waits
 from sealcluster.rules.names import CHECK_BMCS, POWER
 from sealcluster.rules.power import messages, outages, repair
-from sealcluster.rules.power.outages import AWAIT_OFF, CALL_OFF, FREE, SWITCH_OFF, SWITCH_ON
+from sealcluster.rules.power.outages import CALL_OFF, FREE, SWITCH_OFF, SWITCH_ON
 from sealcluster.rules.power.proof import current_record, is_check_due
 from sealcluster.rules.power.requests import is_served_despite_hold, is_still_urgent, may_cycle_despite_hold
 from sealcluster.rules.requests import requested
@@ -127,7 +127,7 @@ def _passes_hold(view: ClusterView, action: Action) -> bool:
             return is_served_despite_hold(view, PowerRequest.parse(view.annotations.get(POWER_ANNOTATION, "")))
         except ValueError:  # it is refused once the hold has ended
             return False
-    if action.type not in (SWITCH_OFF, AWAIT_OFF, CALL_OFF):
+    if action.type not in (SWITCH_OFF, CALL_OFF):
         return False
     outage = view.state.outages.get(action.host)  # the record of a running action may be gone
     return outage is not None and outage.urgent and may_cycle_despite_hold(view)

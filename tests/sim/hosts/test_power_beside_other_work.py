@@ -167,3 +167,20 @@ def test_a_cycle_starts_no_update_outside_its_window(change, last_request):
 
 def _with(spec, **changes):
     return SealClusterSpec.model_validate(spec.dump() | changes)
+
+
+def test_outdated_records_that_end_at_the_order_to_cut_the_power_switch_the_host_on():
+    async def scenario(sim):
+        send(sim, "off:w1")
+        await sim.until(lambda r: "w1" in r.view.state.outages and r.view.state.outages["w1"].step == "free")
+        old = next(state for state in sim.management.history if "w1" in state.outages and state.outages["w1"].orders)
+        await sim.apply(_with(PAIR, rollout={"maxUnavailable": 2}))
+        await asyncio.sleep(60)
+        await sim.operators[-1].kill()
+        sim.management.state, sim.management.version = old.dumps(), sim.management.version + 1
+        sim.submit(PAIR, annotations={POWER_ANNOTATION: "on:w1"})
+        sim.start()
+        report = await sim.until(lambda r: r.view.hosts["w1"].facts is not None, 600)
+        assert report.view.hold.problem.reason is Reason.RECORDS_OUTDATED
+
+    with_proofs(PAIR, scenario)

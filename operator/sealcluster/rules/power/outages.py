@@ -26,7 +26,7 @@ from sealcluster.rules.disruption import cordoned, reason_not_to_disrupt
 from sealcluster.rules.names import POWER, REACHABLE_API_SERVER
 from sealcluster.rules.power.proof import proven_system, reason_not_to_switch
 from sealcluster.rules.power.repair import has_absent_bmc, is_dead, is_overdue, is_own_host, still_needs_repair
-from sealcluster.rules.power.requests import is_still_urgent, needs_drain, reason_to_stay_reachable
+from sealcluster.rules.power.requests import is_still_urgent, may_cycle_despite_hold, needs_drain, reason_to_stay_reachable
 from sealcluster.rules.requests import requested
 
 POWER_CONTROL = permits.UPKEEP.also_during(Activity.RESTORE, Activity.DELETION, Activity.REMOVAL, *permits.OUT_OF_SERVICE)
@@ -35,7 +35,7 @@ POWERING_ON = POWER_CONTROL.without(*permits.RECORDS)
 """That is the safe direction, and the host may be the only one that can confirm the records."""
 
 SWITCH_OFF = ActionType("switch-off", "power off", Stops.POWER)
-AWAIT_OFF = ActionType("await-off", "see whether it has gone off", Stops.NOTHING)
+AWAIT_OFF = ActionType("await-off", "see whether it has gone off", Stops.NOTHING, permit=POWERING_ON)
 CALL_OFF = ActionType("call-off", "leave it powered on", Stops.NOTHING)
 FREE = ActionType("free", "free its pods and volumes", Stops.PODS)
 SKIP_FREE = ActionType("skip-free", "give up freeing its pods", Stops.NOTHING, permit=POWERING_ON)
@@ -179,6 +179,8 @@ def _wait_before_cut(view: ClusterView, host: HostView, outage: Outage) -> Wait 
     """Return which of the accepted conditions does not hold yet; None if all do."""
     if requested(view, POWER_ANNOTATION):  # it may withdraw this one
         return waits.for_time("the answer to a newer request")
+    if view.hold is not None and not (outage.urgent and may_cycle_despite_hold(view)):  # the gate lets AWAIT_OFF pass
+        return view.hold.waiting_for
     urgent = is_still_urgent(view, host, outage)
     may_run_pods = not (urgent or is_dead(view, host) or was_drained_for_maintenance(host))
     if may_run_pods and outage.drains:
