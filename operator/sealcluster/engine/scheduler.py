@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from sealcluster.core.activities import Activity
 from sealcluster.core.errors import Fenced, SealError, StateConflict
-from sealcluster.core.permits import Input
+from sealcluster.core.permits import Input, Permit
 from sealcluster.core.plan import Action, PhasePlan
 from sealcluster.core.ports import Progress
 from sealcluster.core.view import ClusterView
@@ -79,7 +79,9 @@ class Scheduler:
         self.blocked.clear()
         planned = list(all_actions(plans))
         current_keys: set[str] = set()
-        for action in (*planned, *self.running.values()):
+        # A failure of work that waits for a restore is forgotten. It would end the command that restores.
+        current = [each for each in planned if not view.restoring or Activity.RESTORE in self._permit(view, each).during]
+        for action in (*current, *self.running.values()):
             current_keys.update((action.key, action.undoes))
         self._results.keep_only(current_keys)
         by_host: dict[str, list[Action]] = {}
@@ -99,6 +101,9 @@ class Scheduler:
                 by_host.setdefault(action.host, []).append(action)
                 self._tasks[action.queue] = asyncio.create_task(self._apply(view, action), name=action.key)
         return {name: _with_waits(plan, held) for name, plan in plans.items()} if held else plans
+
+    def _permit(self, view: ClusterView, action: Action) -> Permit:
+        return self._planner.phases[action.phase].permit_of(view, action)
 
     def _change_of_members(self) -> Action | None:
         """Return the running action that adds or readdresses a member of etcd, if there is one."""

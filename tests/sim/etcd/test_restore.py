@@ -6,11 +6,14 @@ from collections import Counter
 
 import pytest
 
-from sealcluster.api import RESTORE_ANNOTATION, SealClusterSpec
+from sealcluster.api import RESTORE_ANNOTATION, Reason, SealClusterSpec
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.status import ConditionStatus
+from sealcluster.core.errors import TerminalError
+from sealcluster.phases.application_images import ApplicationImages
 from sim.simulate import cluster, job_runs, simulate
 from simulator import scenarios, specs
+from simulator.model.catalog import add_on
 from simulator.model.images import CNI, HELLO, ROOTFS
 from simulator.model.machine import MANIFESTS
 
@@ -194,3 +197,24 @@ def test_the_operator_may_die_at_any_effect():
     spec = cluster("m1", "m2")
     bad = [str(crashed) for crashed in scenarios.sweep(lambda effect, side: scenarios.restore(spec, 1, effect, side)) if crashed.problems]
     assert bad == []
+
+
+def test_an_earlier_failure_of_other_work_does_not_stall_a_restore(monkeypatch):
+    async def fail(*_):
+        raise TerminalError("the script has failed", reason=Reason.HOST_CHANGE_FAILED)
+
+    async def scenario(sim):
+        await sim.settled()
+        snapshot = await scenarios.take_snapshots(sim)
+        monkeypatch.setattr(ApplicationImages, "apply", fail)
+        first = {"name": "first", "ref": "registry.example/first:v1"}
+        sim.images.add(add_on(first["ref"], "first", {"manifests/none.yaml": ""}))
+        sim.submit(cluster(*HOSTS, images=[*sim.desired.spec.dump()["images"], first]))
+        await sim.until(lambda r: r.blocked, 10 * MINUTE)
+        request(sim, snapshot)
+        blocked = []
+        sim.each.append(lambda r: blocked.append(r.blocked and r.view.restoring))
+        await sim.until(lambda r: r.view.state.restore.request == snapshot and not r.view.restoring)
+        assert not any(blocked), "a command would end in the middle of the restore"
+
+    simulate(cluster(*HOSTS), scenario)
