@@ -97,7 +97,7 @@ def _steps(view: ClusterView) -> Iterator[Action]:
     if unneeded_versions(view):
         yield Action(phase, FORGET, why="no snapshot leads back to them", housekeeping=True)
     for host in (*view.registry_hosts, *view.registry_copies):
-        if host.facts is None or not _has_own_content(view, host):
+        if host.facts is None or not UPKEEP.allows(host) or not _has_own_content(view, host):
             continue
         if damage_on(view, host):
             why = "they differ from their digests"

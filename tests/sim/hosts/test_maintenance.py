@@ -7,11 +7,13 @@ import pytest
 from sealcluster.api import SealClusterStatus
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.status import ConditionStatus, HostState
+from sealcluster.engine.command_end import is_finished
 from sealcluster.status.builder import make_status
 from sealcluster.status.conditions import moment
 from sim.simulate import rows, simulate
 from simulator import scenarios, specs
 from simulator.effects import SIDES
+from simulator.model.catalog import add_on
 from simulator.model.control_plane import kubelet_version
 from simulator.specs import upgraded
 
@@ -195,3 +197,20 @@ def test_a_deletion_cleans_a_host_in_maintenance():
         assert sim.clean("m1", "w1") == []
 
     simulate(cluster("m1", "w1"), scenario)
+
+
+def test_a_command_does_not_wait_for_the_copy_of_the_images_on_a_host_in_maintenance():
+    def with_add_on(version, *aside):
+        images = [*specs.spec().dump()["images"], {"name": "first", "ref": f"registry.example/first:{version}"}]
+        return cluster("m1", "m2", "m3", aside=aside, images=images)
+
+    async def scenario(sim):
+        for version in ("v1", "v2"):
+            sim.images.add(add_on(f"registry.example/first:{version}", "first", {"manifests/none.yaml": f"# {version}"}))
+        await sim.settled()
+        await sim.apply(with_add_on("v1", "m3"))
+        sim.submit(with_add_on("v2", "m3"))
+        await asyncio.sleep(200)
+        assert is_finished(sim.last)
+
+    simulate(with_add_on("v1"), scenario)
