@@ -18,7 +18,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
-from sealcluster.rules.disruption import names_in_maintenance, reason_not_to_disrupt, reason_not_to_drain, unavailable_hosts
+from sealcluster.rules.disruption import is_drained, names_in_maintenance, reason_not_to_disrupt, reason_not_to_drain, unavailable_hosts
 from sealcluster.rules.names import REACHABLE_API_SERVER
 
 DRAIN = ActionType("drain", "drain for maintenance", Stops.HOST)
@@ -40,7 +40,7 @@ class Maintenance(Phase):
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan a drain for each host in maintenance that is not drained yet."""
         hosts = [view.hosts[name] for name in names_in_maintenance(view)]
-        undrained = [host for host in hosts if view.node(host) is not None and not _is_drained(view, host)]
+        undrained = [host for host in hosts if view.node(host) is not None and not is_drained(view, host)]
         unavailable = unavailable_hosts(view)
         why = "the spec puts it into maintenance"
         actions = []
@@ -55,17 +55,11 @@ class Maintenance(Phase):
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Cordon and drain the Node, and record that. Nothing runs on the host itself."""
         host = view.hosts[action.host]
+        if was_drained_for_maintenance(host):  # a person has uncordoned it since
+            await context.executor.update_state(lambda state: state.with_drained(host.name, ""))
         await context.executor.workload.set_unschedulable(host.name, value=True)
         await drain(context, view, host, action)
         await context.executor.update_state(lambda state: state.with_drained(host.name, MAINTENANCE))
-
-
-def _is_drained(view: ClusterView, host: HostView) -> bool:
-    """Return True if the host was drained for maintenance, and its Node can have taken no pods since."""
-    if not was_drained_for_maintenance(host):
-        return False
-    node = view.node(host)
-    return node is None or node.unschedulable
 
 
 def _reason_not_to_begin(view: ClusterView, host: HostView, unavailable: Mapping[str, None]) -> Wait | None:

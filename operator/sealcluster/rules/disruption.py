@@ -385,6 +385,14 @@ def names_in_maintenance(view: ClusterView) -> tuple[str, ...]:
     return tuple(h.name for h in view.desired if h.set_aside and view.joined(h))
 
 
+def is_drained(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host was drained for maintenance, and its Node can have taken no pods since."""
+    if not was_drained_for_maintenance(host):
+        return False
+    node = view.node(host)
+    return node is None or node.unschedulable
+
+
 def cordoned(view: ClusterView, host: HostView) -> bool:
     """Return whether SealCluster has cordoned the host's Node."""
     node = view.node(host)

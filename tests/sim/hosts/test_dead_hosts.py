@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, POWER_ANNOTATION, RESTORE_ANNOTATION, Reason, RequestState
+from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, POWER_ANNOTATION, RESTORE_ANNOTATION, Reason, RequestState, SealClusterSpec
 from sealcluster.controller.events import EventLog
 from sealcluster.core.ports.power import Power
 from sealcluster.core.ports.workload import OUT_OF_SERVICE
@@ -606,3 +606,19 @@ def test_a_host_that_we_have_switched_off_is_switched_on_for_a_restore():
 def test_random_nights_end_well(seed):
     """With 29, a host is off on request while the API is down: its freeing waits, which is no deadlock."""
     assert dead_hosts.run(seed)[0].problems == []
+
+
+def test_a_host_in_maintenance_that_a_person_has_uncordoned_is_drained_again_before_its_power_is_cut():
+    async def scenario(sim):
+        document = sim.desired.spec.dump()
+        document["hosts"][1]["maintenance"] = True
+        await sim.apply(SealClusterSpec.model_validate(document))
+        sim.kube.nodes["w1"].unschedulable = False
+        sim.kube.blocked_evictions["w1"] = "a PDB"
+        send(sim, "off:w1")
+        await asyncio.sleep(200)
+        assert orders(sim) == {}
+        sim.kube.blocked_evictions.clear()
+        await sim.until(lambda _: orders(sim) == {"w1": [Power.OFF]}, 300)
+
+    with_proofs(with_bmcs(cluster("m1", "w1"), after=None), scenario)

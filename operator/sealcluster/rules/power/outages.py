@@ -22,7 +22,7 @@ from sealcluster.core.unknown import UNKNOWN, Answer, Unknown
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
-from sealcluster.rules.disruption import cordoned, reason_not_to_disrupt
+from sealcluster.rules.disruption import cordoned, is_drained, reason_not_to_disrupt
 from sealcluster.rules.names import POWER, REACHABLE_API_SERVER
 from sealcluster.rules.power.proof import proven_system, reason_not_to_switch
 from sealcluster.rules.power.repair import has_absent_bmc, is_dead, is_overdue, is_own_host, still_needs_repair
@@ -182,7 +182,7 @@ def _wait_before_cut(view: ClusterView, host: HostView, outage: Outage) -> Wait 
     if view.hold is not None and not (outage.urgent and may_cycle_despite_hold(view)):  # the gate lets AWAIT_OFF pass
         return view.hold.waiting_for
     urgent = is_still_urgent(view, host, outage)
-    may_run_pods = not (urgent or is_dead(view, host) or was_drained_for_maintenance(host))
+    may_run_pods = not (urgent or is_dead(view, host) or is_drained(view, host))
     if may_run_pods and outage.drains:
         return waits.for_step("its drain", "maintenance", host.name)
     if may_run_pods and needs_drain(view, host) is UNKNOWN:
