@@ -18,6 +18,7 @@ from simulator.model.expiry import API_SERVER_CERTIFICATE
 from simulator.model.kube import ModelKube
 from simulator.model.machine import ETCD_DATA, KUBELET_AUTHORITY, KUBELET_CERTIFICATE, PKI, Machine
 from simulator.model.volumes import ReplicatedStorage
+from simulator.remedy_checks import refused_remedies
 from simulator.simulation import Simulation
 
 _CHANGING_JOBS = (JOIN_JOB, SETTINGS_JOB, UPGRADE_JOB, KUBELET_TRUST_JOB)
@@ -59,6 +60,7 @@ class Checks:
         invariants.check(self._sim, report)
         texts = (a for plan in report.plans.values() for a in plan.actions if a.waiting_for and not a.awaited)
         self._record(f"{action.phase} waits for {action.waiting_for} without data, so no cycle through it can be found" for action in texts)
+        self._record(refused_remedies(report))
         if report.ready:
             self._record(self._false_ready(report))
         self.model()
