@@ -115,7 +115,6 @@ class Shell(Protocol):
 
         The login's secrets are masked, except in lines that begin with `data_mark`.
         """
-        ...
 
 
 class Connections:

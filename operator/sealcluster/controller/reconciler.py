@@ -64,19 +64,15 @@ class Adapters(Protocol):
     @property
     def clock(self) -> Clock:
         """The clock."""
-        ...
 
     def ports(self, management: Management) -> Ports:
         """Return the ports of one cluster."""
-        ...
 
     def traffic(self) -> Mapping[str, int]:
         """Return the number of SSH connections and commands so far."""
-        ...
 
     async def close(self) -> None:
         """Close all connections."""
-        ...
 
 
 class Reconciler:

@@ -209,11 +209,9 @@ class SecretReader(Protocol):
 
     async def credentials(self, reference: str) -> Credentials:
         """Return the SSH credentials in a Secret."""
-        ...
 
     async def text(self, kind: str, reference: str, key: str) -> str:
         """Return the text under a key of a Secret or ConfigMap."""
-        ...
 
 
 async def target(

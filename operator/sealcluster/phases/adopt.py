@@ -8,8 +8,6 @@ Naming a built-in image begins the conversion. From then on all phases take part
 host like any other.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -7,8 +7,6 @@ The result of an application's commands is kept in the state record and not on a
 can be replaced.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from itertools import takewhile

@@ -5,8 +5,6 @@ Backups are housekeeping, like the snapshots: they never change Ready. All contr
 same data, so one of them provides its own.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from sealcluster.api import API_VERSION, KIND

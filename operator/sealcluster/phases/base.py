@@ -3,8 +3,6 @@
 A phase declares everything that the engine, status, events and metrics must know of it.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -33,99 +31,76 @@ class Executor(Protocol):
 
     async def run(self, host: str, job: Job, *, reason: Reason) -> JobResult:
         """Run a job on a host. A non-zero exit code raises a SealError with this reason and the job's last lines."""
-        ...
 
     async def install(self, host: str, installation: Installation) -> None:
         """Install packages on a host that is not claimed yet.
 
         A failure raises a SealError with the package manager's last lines.
         """
-        ...
 
     async def send(self, host: str, digests: Sequence[str], progress: Progress | None = None) -> int:
         """Send parts and blobs to a host's store, several at a time, and return the number of bytes sent."""
-        ...
 
     async def missing(self, host: str, digests: Sequence[str], tree: str = "") -> frozenset[str]:
         """Return the digests that the host lacks."""
-        ...
 
     async def pieces(self, digests: Sequence[str]) -> tuple[Pieces, ...]:
         """Return the digests of the pieces of these parts."""
-        ...
 
     async def read_part(self, digest: str, wanted: Callable[[str], bool]) -> dict[str, bytes]:
         """Return the content of the wanted files in a part of an image, by path."""
-        ...
 
     async def update_state(self, change: Callable[[StateRecord], StateRecord]) -> StateRecord:
         """Change the state record by compare-and-swap, under our fencing number."""
-        ...
 
     async def create_pki(self, pki: PKI) -> None:
         """Store new certificate authorities, once."""
-        ...
 
     async def replace_pki(self, pki: PKI) -> None:
         """Replace the certificate authorities, all or none."""
-        ...
 
     async def replace_encryption(self, former: str, new: str) -> None:
         """Replace the keys that encrypt Secrets, unless a person has changed them meanwhile."""
-        ...
 
     async def save_kubeconfig(self, text: str) -> None:
         """Publish the admin kubeconfig."""
-        ...
 
     async def forget_host(self, host: str) -> None:
         """Delete a removed host from the state record."""
-        ...
 
     async def save_backup(self, host: str, snapshot: Snapshot, records: Records) -> None:
         """Encrypt this snapshot of the host and the records, and store them in the cluster's S3 store."""
-        ...
 
     async def delete_backups(self, names: Sequence[str]) -> None:
         """Delete backups from the cluster's S3 store."""
-        ...
 
     async def inspect(self, host: str) -> HostInspection:
         """Inspect a host of a cluster that another tool has made."""
-        ...
 
     async def read_files(self, host: str, paths: Sequence[str]) -> dict[str, str]:
         """Read small files from a claimed host. They may be secret."""
-        ...
 
     async def render(self, host: str, parts: Sequence[str], files: Sequence[File], command: str) -> JobResult:
         """Run a command that only reads, in a temporary copy of these parts and files on a claimed host."""
-        ...
 
     async def refresh(self, host: str) -> None:
         """Observe this host again now, for an action whose second half depends on its first."""
-        ...
 
     async def look_again(self, hosts: Sequence[str]) -> ClusterView:
         """Observe these hosts and the cluster's API now, even if the hosts have just failed, and return all that is known."""
-        ...
 
     async def systems(self, host: str) -> tuple[System, ...]:
         """Read the BMC that the host's entry names."""
-        ...
 
     async def switch(self, host: str, system: System, power: Power) -> None:
         """Give that BMC an order."""
-        ...
 
     async def hold(self, host: str) -> HostFacts | None:
         """Show the host our fencing number, so that no older operator can start anything there, then observe it."""
-        ...
 
     @property
     def workload(self) -> Workload:
         """The API of the managed cluster. Changes through it are fenced too."""
-        ...
 
 
 @dataclass(frozen=True, slots=True)

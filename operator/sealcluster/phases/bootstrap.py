@@ -3,8 +3,6 @@
 Each runs once, in this order.
 """
 
-from __future__ import annotations
-
 from sealcluster.api.conditions import Reason
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, INIT_SCRIPT, RESET_JOB

@@ -3,8 +3,6 @@
 A cluster that has lost them never gets new ones here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from sealcluster.api.conditions import Reason

@@ -3,8 +3,6 @@
 Private keys are created on the host and never leave it. Only signing requests do.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

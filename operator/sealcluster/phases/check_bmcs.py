@@ -1,7 +1,5 @@
 """Prove that each BMC is that of its host, while the host still answers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Claim a host: first its entry in the durable inventory, then the owner file on the host."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason

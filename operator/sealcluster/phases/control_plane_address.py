@@ -5,8 +5,6 @@ A service on each control-plane host takes the address and gives it up by itself
 it when the spec has no address any more.
 """
 
-from __future__ import annotations
-
 from sealcluster.api.conditions import Reason
 from sealcluster.core.host_view import HostView
 from sealcluster.core.paths import ADDRESS_FILES

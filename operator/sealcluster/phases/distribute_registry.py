@@ -7,8 +7,6 @@ Copies of the registry are housekeeping. Their hosts download the content from a
 once they have all of it: until then, clients go on to the next address.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from sealcluster.api.conditions import ConditionType, Reason

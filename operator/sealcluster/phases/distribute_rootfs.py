@@ -9,8 +9,6 @@ them. New hosts also get the layers of the container images that run on every wo
 comes from the registry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Drain a Node for its removal, its update or its maintenance."""
 
-from __future__ import annotations
-
 from sealcluster.api import duration
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError, TransientError

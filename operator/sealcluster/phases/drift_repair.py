@@ -7,8 +7,6 @@ middle of a restore.
 The phases for /etc/hosts, load balancers and certificates repair those by themselves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 

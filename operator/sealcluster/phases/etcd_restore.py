@@ -13,8 +13,6 @@ This is also how a control plane returns to an earlier Kubernetes version, becau
 snapshot from before the upgrade is restored together with the static pods of that version.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 

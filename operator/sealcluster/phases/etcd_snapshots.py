@@ -5,8 +5,6 @@ when an operator starts. Hosts take turns, because a snapshot keeps etcd's disk 
 host takes them (`rules.etcd.safeguards`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ A database never shrinks by itself. While etcd is full, the API servers cannot e
 first write a key.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable
 

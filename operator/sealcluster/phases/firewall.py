@@ -4,8 +4,6 @@ The cluster's hosts and pods may connect to every port, so that every pod networ
 API servers. The rules name the hosts of the spec before these are claimed, and forget a host once it is removed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from sealcluster.api.conditions import Reason

@@ -5,8 +5,6 @@ own load balancer or API server. The join itself makes that change where it can,
 restart.
 """
 
-from __future__ import annotations
-
 from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest

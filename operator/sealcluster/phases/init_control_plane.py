@@ -4,8 +4,6 @@ The state record gets the attempt and its host before anything starts there, and
 both by compare-and-swap. A failed or interrupted attempt is reset on the same host before the next one is counted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Join the other control-plane hosts: one at a time, and only while etcd stays healthy with one more member."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 

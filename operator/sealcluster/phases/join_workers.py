@@ -1,7 +1,5 @@
 """Join the workers, in parallel, as soon as one API server answers."""
 
-from __future__ import annotations
-
 from sealcluster.api.status import HostState
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB, RESET_JOB

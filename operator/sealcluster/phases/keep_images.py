@@ -4,8 +4,6 @@ The copy consists of each image's description and parts, in the host's store. Th
 All of this is housekeeping.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

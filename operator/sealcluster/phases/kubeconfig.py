@@ -3,8 +3,6 @@
 It always points to the control plane's own address or to a healthy API server.
 """
 
-from __future__ import annotations
-
 from sealcluster.core.permits import CLUSTER_WORK, Input
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.renewal import is_due, wrong_clock

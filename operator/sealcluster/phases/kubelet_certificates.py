@@ -8,8 +8,6 @@ Kubelets renew their client certificates themselves, but only while these are va
 expired, for example on a host that was switched off.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ The worker's join writes it first (`phases/steps/join.py`). This phase waits unt
 control plane changes.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

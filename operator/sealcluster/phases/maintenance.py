@@ -4,8 +4,6 @@ The state record names the hosts that were drained, because a person may switch 
 it finds them drained, brings what they have missed, and uncordons them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from sealcluster.api.status import HostState

@@ -7,8 +7,6 @@ etcd changes a member's address only with a quorum. If most members have moved, 
 addresses. So Raft itself continues from the most advanced log, and no data are replaced.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from itertools import chain

@@ -1,7 +1,5 @@
 """Reconcile the labels and taints of Nodes with the spec."""
 
-from __future__ import annotations
-
 from sealcluster.core.activities import Activity
 from sealcluster.core.facts import NodeFacts
 from sealcluster.core.host_view import HostView

@@ -3,8 +3,6 @@
 The state record has the next step of each outage, so that another operator finishes what this one began.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 
 from sealcluster.api import POWER_ANNOTATION

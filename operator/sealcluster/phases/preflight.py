@@ -3,8 +3,6 @@
 A host that fails is left out; the others go on.
 """
 
-from __future__ import annotations
-
 from sealcluster.api.conditions import Reason
 from sealcluster.core.host_view import HostView
 from sealcluster.core.permits import HOST_WORK

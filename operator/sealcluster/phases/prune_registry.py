@@ -4,8 +4,6 @@ Each registry host first records since when a delivery is unneeded, and deletes 
 The images in use are listed only while a host has deliveries that the spec no longer has.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import astuple
 

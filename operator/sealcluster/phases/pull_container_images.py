@@ -3,8 +3,6 @@
 No join waits for a pull that keeps failing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import chain

@@ -1,7 +1,5 @@
 """Pull the cluster images into the operator's content store, for every architecture among the hosts."""
 
-from __future__ import annotations
-
 from sealcluster.core.activities import Activity
 from sealcluster.core.observed_cluster import ARCHITECTURES
 from sealcluster.core.permits import UPKEEP, Input

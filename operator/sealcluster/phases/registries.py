@@ -1,7 +1,5 @@
 """Keep containerd's settings of registries on every host as `spec.registries` has them."""
 
-from __future__ import annotations
-
 import hashlib
 
 from sealcluster.api.conditions import Reason

@@ -9,8 +9,6 @@ register its Node again. A restarted one does, but the Node then gets another po
 and its new pods fail. So that host joins again too, unless it has booted since.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 

@@ -9,8 +9,6 @@ The former CAs are dropped once a person has handed out the new kubeconfig and s
 answers all the time, and no pod has to restart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ Every API server must be able to read what the others write. So all of them get 
 they encrypt with it, then all Secrets are written again. Former keys stay: snapshots of etcd need them.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -12,8 +12,6 @@ If the spec goes back to an earlier version, kubelets are rolled back in the sam
 upgraded stay: only a restore of etcd rolls them back, and a person has to ask for that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

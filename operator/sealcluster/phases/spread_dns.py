@@ -5,8 +5,6 @@ them would leave a pod pending on a single host, and kubeadm would remove it wit
 as it is, and one pod is evicted.
 """
 
-from __future__ import annotations
-
 from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state

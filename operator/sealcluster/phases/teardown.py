@@ -3,8 +3,6 @@
 Every host that was ever claimed is cleaned, verified and unclaimed. Workers are cleaned first.
 """
 
-from __future__ import annotations
-
 from sealcluster.core.activities import Activity
 from sealcluster.core.host_view import HostView
 from sealcluster.core.permits import CLUSTER_WORK, OUT_OF_SERVICE

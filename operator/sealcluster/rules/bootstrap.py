@@ -1,7 +1,5 @@
 """The images' own scripts: their jobs, and whether they have run on a host."""
 
-from __future__ import annotations
-
 from sealcluster.core import paths
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB

@@ -1,7 +1,5 @@
 """Decides which certificates and certificate authorities (CAs) the hosts must have."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import lru_cache

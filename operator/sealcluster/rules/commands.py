@@ -1,7 +1,5 @@
 """The commands that remedies name, written for the cluster's manager. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from sealcluster.api import (

@@ -1,7 +1,5 @@
 """Describes the service that holds the control plane's own address: its job, and whether a host runs it."""
 
-from __future__ import annotations
-
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import HoldAddress, Job

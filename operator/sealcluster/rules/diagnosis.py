@@ -3,8 +3,6 @@
 A diagnosis changes conditions and messages only. No action waits for one, so it cannot hold back what would fix it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

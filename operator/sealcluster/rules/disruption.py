@@ -4,8 +4,6 @@ Each `ActionType` declares what it stops, and the planner passes every plan thro
 host goes first ask `reason_not_to_disrupt` beforehand, so that the turn never goes to a host that the gate holds back.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TypeVar

@@ -1,7 +1,5 @@
 """Whether the cluster's registry holds all images."""
 
-from __future__ import annotations
-
 from sealcluster.core.host_view import HostView
 from sealcluster.core.view import ClusterView
 

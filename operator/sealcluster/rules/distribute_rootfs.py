@@ -1,7 +1,5 @@
 """Which parts and files of the root file system a host must have, and whether it has them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from sealcluster.core import paths

@@ -1,7 +1,5 @@
 """Find drift on joined hosts: units, static pods, files and kernel settings that differ from what we left there."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Decide which keys a control-plane host needs for the encryption of Secrets in etcd."""
 
-from __future__ import annotations
-
 from sealcluster.api import SealClusterSpec
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError

@@ -3,8 +3,6 @@
 The dates are part of SealCluster, so they are known without the internet. They decide nothing: a cluster is Ready at any age.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 

@@ -4,8 +4,6 @@ Later sources win: the image, the image's `env` in the spec, the cluster's `env`
 that SealCluster sets.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from sealcluster.api.roles import SEALOS_ROLES

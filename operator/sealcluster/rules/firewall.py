@@ -1,7 +1,5 @@
 """Which hosts have a firewall that we open for the cluster, and who has to wait for that. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 `rules.disruption` then decides among the remaining actions which of them may stop a host.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ Hosts go down one at a time, and the next one only when the user's objects are h
 the gates is never held again, because its own drain may be what closes them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from sealcluster.api.conditions import Reason

@@ -4,8 +4,6 @@ A generation (`core.generation`) is a numbered set of digests of the records. Ho
 generation that the records never had shows that another copy of them has managed the cluster.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

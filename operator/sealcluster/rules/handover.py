@@ -3,8 +3,6 @@
 The handover needs a working operator, but neither healthy applications nor healthy workers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from sealcluster.api import ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION, AddOnState, SealCluster, SealClusterSpec

@@ -1,7 +1,5 @@
 """What removing one host and deleting the cluster share: is the host ours, is it lost, what is left on it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION

@@ -1,7 +1,5 @@
 """The entries that a host must have in /etc/hosts."""
 
-from __future__ import annotations
-
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import JOIN_JOB
 from sealcluster.core.view import ClusterView

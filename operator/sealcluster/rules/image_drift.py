@@ -3,8 +3,6 @@
 What is missing is put back. What somebody has replaced or configured stays, and is named.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 

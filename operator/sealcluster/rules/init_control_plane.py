@@ -1,7 +1,5 @@
 """Identifies the attempts of `kubeadm init`, and lists the files that every API server needs."""
 
-from __future__ import annotations
-
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB

@@ -1,7 +1,5 @@
 """What the state record holds of a host: how to reach it, and how to clean it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from sealcluster.core.host_view import HostView

@@ -1,7 +1,5 @@
 """Decides when a host may join, and whether it must be reset first."""
 
-from __future__ import annotations
-
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import JOIN_JOB, RESET_JOB
 from sealcluster.core.plan import Stops

@@ -1,7 +1,5 @@
 """Which hosts keep a copy of the cluster's images, and what belongs to it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import chain
 

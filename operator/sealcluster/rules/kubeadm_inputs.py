@@ -1,7 +1,5 @@
 """Derives the inputs for the kubeadm configuration and for certificates from the view."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import lru_cache

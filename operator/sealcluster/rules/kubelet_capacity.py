@@ -3,8 +3,6 @@
 A kubelet that restarts admits its pods again, and fails those that no longer fit, whatever their disruption budgets say.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterator, Mapping

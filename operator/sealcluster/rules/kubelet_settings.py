@@ -3,8 +3,6 @@
 A host gets the cluster's KubeletConfiguration from kubeadm, with two patches of ours: the defaults for its size, and `spec.hosts[].kubelet`.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import json
 import re

@@ -4,8 +4,6 @@ Control planes take the minor versions on the way to the spec's one after anothe
 container runtime stay as they are.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from enum import Enum, auto
 

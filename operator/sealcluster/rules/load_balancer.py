@@ -1,7 +1,5 @@
 """Decides which load balancer a worker runs and with which files, and tells whether it answers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import lru_cache
 

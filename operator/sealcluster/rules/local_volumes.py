@@ -1,7 +1,5 @@
 """Data of which a host has the only copy: what people are told, and when the host may not leave or be cleaned."""
 
-from __future__ import annotations
-
 import posixpath
 import textwrap
 from collections.abc import Iterable, Iterator

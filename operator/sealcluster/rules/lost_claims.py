@@ -3,8 +3,6 @@
 They are listed until a person deals with them, and never deleted. Pure.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from dataclasses import replace

@@ -3,8 +3,6 @@
 Maps are compared key by key, and lists of entries with distinct names entry by entry. Everything else is one value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which work is held by a Secret, a ConfigMap or an image that cannot be had. All other work goes on."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 

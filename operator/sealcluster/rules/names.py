@@ -3,8 +3,6 @@
 The journals on hosts hold the names of steps, so never change those.
 """
 
-from __future__ import annotations
-
 import hashlib
 
 from sealcluster.core.host_view import HostView

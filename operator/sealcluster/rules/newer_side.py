@@ -4,8 +4,6 @@ Records are ordered by their generations. The spec, the Secrets and the ConfigMa
 with the `Base`, which both had last: the side that has changed since then is the newer one.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace

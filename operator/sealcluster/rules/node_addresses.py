@@ -1,7 +1,5 @@
 """Which joined hosts move to another node address, which cannot, and how etcd finds its members meanwhile."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from sealcluster.api.conditions import Reason

@@ -3,8 +3,6 @@
 Deleting too little is harmless and too much is a loss, so whatever is unknown counts as a need.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from itertools import chain

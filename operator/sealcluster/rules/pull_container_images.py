@@ -1,7 +1,5 @@
 """Which container images a host needs, and whether it has pulled them."""
 
-from __future__ import annotations
-
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView

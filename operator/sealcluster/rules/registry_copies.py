@@ -3,8 +3,6 @@
 A copy takes its source's network and disk, and the disk of a host whose etcd is about to start.
 """
 
-from __future__ import annotations
-
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.view import ClusterView

@@ -1,7 +1,5 @@
 """Chooses releases: that of Kubernetes for a new cluster, and those to which `upgrade` leads. No choice goes backwards. Pure."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace

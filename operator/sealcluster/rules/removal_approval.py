@@ -4,8 +4,6 @@ The decision is made before the spec is accepted. Until then the previous spec s
 looked after as ever, and whatever else a broken edit has lost is not acted on either. So reverting it undoes nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Mapping
 from dataclasses import replace
 

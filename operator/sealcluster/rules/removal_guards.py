@@ -3,8 +3,6 @@
 Its replacements must join, and load balancers and the registry's name must point to other hosts. Pure.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from sealcluster.api.scalars import is_ipv4

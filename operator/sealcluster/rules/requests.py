@@ -1,7 +1,5 @@
 """Find the requests in annotations that are still open, and refuse them. `core.requests` remembers what was served."""
 
-from __future__ import annotations
-
 from sealcluster.core import requests
 from sealcluster.core.plan import Action, ActionType, Stops
 from sealcluster.core.view import ClusterView

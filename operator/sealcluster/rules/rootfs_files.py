@@ -3,8 +3,6 @@
 Every plan needs these files for every host. Their inputs hardly ever change, so the results are cached.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Mapping, Sequence

@@ -8,8 +8,6 @@ The state record holds it in `ran`. While `ran.in_force` is set, the cluster is 
 and no application is changed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

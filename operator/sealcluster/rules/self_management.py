@@ -1,7 +1,5 @@
 """A cluster whose operator runs inside it: how the spec asks for that, and what this operator cannot do. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

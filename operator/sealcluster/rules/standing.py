@@ -3,8 +3,6 @@
 A change reaches the spec first, then the records of the images, then the hosts. So none of these alone says what the cluster has.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

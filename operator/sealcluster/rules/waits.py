@@ -1,7 +1,5 @@
 """The waits that several phases share."""
 
-from __future__ import annotations
-
 from sealcluster.core.host_view import HostView
 from sealcluster.core.waits import OWN_HOST, Wait, for_connection, for_health, for_person, for_step, for_time
 from sealcluster.rules.names import ETCD_RESTORE, JOIN_CONTROL_PLANE, PULL_CONTAINER_IMAGES, PULL_IMAGES, REPLACE_AUTHORITIES

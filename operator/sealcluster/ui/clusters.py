@@ -58,15 +58,12 @@ class Reader(Protocol):
 
     async def clusters(self) -> VisibleClusters:
         """The SealClusters that the viewer may see now."""
-        ...
 
     async def evidence(self, cluster: Cluster) -> tuple[Evidence, ...]:
         """Failed steps of a cluster."""
-        ...
 
     async def preflight(self, cluster: Cluster) -> str | None:
         """The last preflight report, as `sealcluster.status.preflight_report` writes it; None if there is none."""
-        ...
 
 
 class KubeReader:

@@ -22,15 +22,12 @@ class ProgressView(AbstractContextManager["ProgressView", None], Protocol):
 
     def update(self, report: Report) -> None:
         """Shows the newest report of the engine."""
-        ...
 
     def follow(self, shown: StatusView, now: float) -> None:
         """Shows the newest status of an operator."""
-        ...
 
     def print(self, text: str, style: str = "") -> None:
         """Prints a line that stays."""
-        ...
 
 
 def make_progress(cluster: str, *, verbose: bool) -> ProgressView:

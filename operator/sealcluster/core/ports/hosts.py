@@ -142,25 +142,20 @@ class HostPort(Protocol):
     @property
     def host_key(self) -> str:
         """The host's accepted public key in OpenSSH format, even if the login failed afterwards. Empty before the first connection."""
-        ...
 
     @property
     def bastion_keys(self) -> tuple[str, ...]:
         """The same for each jump host, beginning with the one next to the host."""
-        ...
 
     @property
     def parallel_sends(self) -> int:
         """Number of calls of `send` that should run side by side."""
-        ...
 
     async def facts(self, query: FactsQuery) -> HostFacts:
         """Observe the host in one round trip, without changing anything."""
-        ...
 
     async def inspect(self) -> HostInspection:
         """Describe a host of a cluster that another tool has made, without changing anything."""
-        ...
 
     async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
         """Start this attempt of the job, or attach to it if it is running or has ended, and wait for its end.
@@ -169,54 +164,45 @@ class HostPort(Protocol):
         a higher fencing number, TerminalError HostOfAnotherCluster if the host belongs to another cluster, and TransientError if the connection is
         lost (the job continues) or a reboot interrupted the job.
         """
-        ...
 
     async def install(self, installation: Installation) -> JobResult:
         """Install packages on a host that belongs to no cluster, without changing one that is installed.
 
         An exit code other than 0 is a result, not an error; with 65, another attempt will not help.
         """
-        ...
 
     async def announce(self, fence: Fence) -> None:
         """Show the host the generation, without a job. Raises the same errors as `run`."""
-        ...
 
     async def read_files(self, paths: Sequence[str], cluster_id: str) -> dict[str, str]:
         """Return the texts of those of these small files that exist. They may be secret. Raises the same errors as `send`."""
-        ...
 
     async def render(self, parts: Sequence[bytes], files: Sequence[File], command: str, cluster_id: str) -> JobResult:
         """Run a command that only reads the cluster, in a temporary directory with these parts and files, and return what it printed.
 
         An exit code other than 0 is a result, not an error. Raises the same errors as `send`.
         """
-        ...
 
     async def send(self, digest: str, source: Path, cluster_id: str, on_stored: OnStored = ...) -> int:
         """Upload a content part to the host's store. Resumes a partial upload and verifies the SHA-256. Returns the number of bytes that it lacked.
 
         Raises the same errors as `run` if the host does not belong to this cluster.
         """
-        ...
 
     async def missing(self, digests: Sequence[str], tree: str = "") -> frozenset[str]:
         """Return the digests that are neither in the store nor among the blobs of the registry directory `tree`, if one is given."""
-        ...
 
     def read_content(self, digest: str, tree: str, cluster_id: str) -> AbstractAsyncContextManager[AsyncIterator[bytes] | None]:
         """Read a part from the store, or a blob from the registry directory `tree`; None if the host has neither. Nothing is verified.
 
         Raises TransientError if the connection is lost, and the same errors as `run` if the host does not belong to this cluster.
         """
-        ...
 
     def read_snapshot(self, number: int, cluster_id: str) -> AbstractAsyncContextManager[Database]:
         """Read the snapshot of etcd with this number. It is valid only inside the context.
 
         Raises TransientError if the host has none, and the same errors as `run` if the host does not belong to this cluster.
         """
-        ...
 
 
 class Hosts(Protocol):
@@ -224,8 +210,6 @@ class Hosts(Protocol):
 
     def host(self, target: HostTarget) -> HostPort:
         """Return the host. It connects at its first use."""
-        ...
 
     async def close(self) -> None:
         """Close all connections."""
-        ...

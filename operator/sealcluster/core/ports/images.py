@@ -31,7 +31,6 @@ class PartFiles(Protocol):
 
     def open_part(self, digest: str) -> AbstractAsyncContextManager[Path]:
         """A local file with exactly the bytes of this part or registry blob. It is valid only inside the context."""
-        ...
 
 
 class Images(PartFiles, Protocol):
@@ -54,27 +53,21 @@ class Images(PartFiles, Protocol):
 
         `digest` (``sha256:<hex>``) is the image that the reference named before. It is used even if the reference names another image now.
         `origin` says how a built-in image is assembled. Content stays in the store until `user` releases it."""
-        ...
 
     async def stored(
         self, name: str, ref: str, arch: str, auth: PullAuth, *, digest: str, user: object = None, origin: Origin | None = None
     ) -> ImageInfo | None:
         """Return what `resolve` would, if that needs no source: the store has this image for the same credentials."""
-        ...
 
     async def has(self, digest: str, user: object) -> bool:
         """Return True if the store has this content intact, and `user` has resolved or received it."""
-        ...
 
     async def receive(self, digest: str, limit: int, blocks: AsyncIterator[bytes], *, name: str, ref: str, user: object) -> bool:
         """Store content of an image until `user` releases that. Return False if it has another digest, or more than `limit` bytes."""
-        ...
 
     async def newest_patches(self, ref: str, auth: PullAuth) -> Mapping[str, str]:
         """References of the newest patch of each minor version (``v1.35``) in the same repository, with the same form of tag, or in the same
         archive. Empty for tags without a version."""
-        ...
 
     async def release(self, user: object, keep: Collection[tuple[str, str]] = ()) -> None:
         """Free the content of the images that `user` resolved, except those with these names and references."""
-        ...

@@ -61,64 +61,49 @@ class Certs(Protocol):
 
     async def create(self, policy: CertificatePolicy) -> PKI:
         """Create certificate authorities, a random registry password and a key for the encryption of Secrets."""
-        ...
 
     async def add_successors(self, pki: PKI, policy: CertificatePolicy) -> PKI:
         """Return the PKI with a new CA beside each one (`core.authorities`). From then on, the new ones sign."""
-        ...
 
     def succeeds(self, pair: tuple[str, str], certificate: str) -> bool:
         """Return True if the CA with this certificate has signed the link of this CA (`core.authorities`)."""
-        ...
 
     def encryption_key(self) -> str:
         """Return a random key for the encryption of Secrets, in base64."""
-        ...
 
     def missing(self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, found: Mapping[str, str], now: float) -> tuple[str, ...]:
         """Return the names (see `ops.GenerateCSRs`) of required leaf certificates that are absent, foreign, expired or lack a name."""
-        ...
 
     async def sign(
         self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, requests: Mapping[str, str], now: float
     ) -> dict[str, str]:
         """Sign CSRs (PEM by name). Only the key comes from the request. Subject, names and usages come from the policy."""
-        ...
 
     async def sign_kubelet(
         self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, requests: Mapping[str, str], now: float
     ) -> dict[str, str]:
         """Sign the requests of any host's kubelet: ``client`` and ``server``."""
-        ...
 
     def renewals(self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, found: Mapping[str, str]) -> dict[str, float]:
         """Return when each of the found certificates is to be renewed (see `core.renewal`). Those that end with their CA are left out."""
-        ...
 
     def is_of_former_authority(self, pki: PKI, pem: str) -> bool:
         """True if the cluster's CA was replaced, and the one that signs now has not signed this certificate."""
-        ...
 
     def kubeconfig_renewal(self, pki: PKI, text: str) -> float | None:
         """Return when the client certificate in an admin kubeconfig is to be renewed; None: never, or the text has none."""
-        ...
 
     def expiry(self, pem: str) -> float:
         """Return the certificate's notAfter in seconds since the epoch."""
-        ...
 
     def names(self, pem: str) -> tuple[str, ...]:
         """Return the DNS names and addresses in a certificate; none for a text that is no certificate."""
-        ...
 
     def verify(self, pki: PKI) -> None:
         """Raise TerminalError if these authorities and keys cannot be used."""
-        ...
 
     def ca_hash(self, pki: PKI) -> str:
         """Return ``sha256:<hex>`` of the CA's public key, which kubeadm needs for discovery."""
-        ...
 
     def kubeconfig(self, pki: PKI, name: str, address: str, port: int, domain: str, policy: CertificatePolicy, now: float) -> str:
         """Return an admin kubeconfig for `https://address:port` with `tls-server-name` `domain` and a new client certificate."""
-        ...

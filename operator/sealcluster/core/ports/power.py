@@ -59,8 +59,6 @@ class Bmcs(Protocol):
 
     async def systems(self, target: BmcTarget) -> tuple[System, ...]:
         """Return the computers that the BMC controls. Those that cannot be read have a `problem`, as long as one can."""
-        ...
 
     async def switch(self, target: BmcTarget, system: System, power: Power) -> None:
         """Order the BMC to cut the power of this computer, or to switch it on. Only a later reading shows the result."""
-        ...

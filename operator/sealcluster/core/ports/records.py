@@ -19,69 +19,53 @@ class Management(Protocol):
 
     async def load_state(self) -> tuple[StateRecord | None, str]:
         """Return the state record and its version; (None, "") if there is none."""
-        ...
 
     async def save_state(self, record: StateRecord, version: str) -> str:
         """Store the state record by compare-and-swap and return the new version. An empty `version` creates it. Raises StateConflict."""
-        ...
 
     async def load_pki(self) -> PKI | None:
         """Return the certificate authorities; None if there are none. If some are missing, raises TerminalError PKIMissing with their Secrets."""
-        ...
 
     async def create_pki(self, pki: PKI) -> None:
         """Store new certificate authorities. Never overwrites existing ones (StateConflict)."""
-        ...
 
     async def replace_pki(self, pki: PKI) -> None:
         """Replace the certificate authorities and the service-account key, all or none. The rest stays as stored."""
-        ...
 
     async def replace_encryption(self, former: str, new: str) -> None:
         """Replace `PKI.encryption`. Raises StateConflict if it is not `former` any more, because a person has changed it."""
-        ...
 
     async def save_kubeconfig(self, text: str) -> None:
         """Store the kubeconfig in `<name>-kubeconfig`, if it differs."""
-        ...
 
     async def load_kubeconfig(self) -> str | None:
         """Return the stored kubeconfig."""
-        ...
 
     async def credentials(self, reference: str) -> Credentials:
         """Read a Secret with SSH credentials (keys: username, password, ssh-privatekey, passphrase, ssh-certificate, become-password).
         Raises TerminalError SecretMissing with the name of the Secret or of the invalid key."""
-        ...
 
     async def text(self, kind: str, reference: str, key: str) -> str:
         """Return one key of a ``Secret`` or ``ConfigMap``. Raises TerminalError SecretMissing."""
-        ...
 
     async def keep_secrets(self, names: frozenset[str]) -> None:
         """Keep copies of exactly these Secrets of the user, as they were read last, until `purge`. They replace Secrets that were deleted
         together with the SealCluster."""
-        ...
 
     async def pull_auth(self, references: Sequence[str]) -> PullAuth:
         """Read and merge dockerconfigjson Secrets."""
-        ...
 
     async def stamp(self, kind: str, reference: str) -> str:
         """Return a text that changes with every change of this Secret or ConfigMap; empty if it does not exist."""
-        ...
 
     async def load_evidence(self) -> tuple[Evidence, ...]:
         """Return the records of failed steps, oldest first; empty if there are none or if they are unreadable."""
-        ...
 
     async def save_evidence(self, entries: tuple[Evidence, ...]) -> None:
         """Replace the records of failed steps."""
-        ...
 
     async def purge(self) -> None:
         """Delete state record, PKI and kubeconfig, after the last host was released."""
-        ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,12 +123,9 @@ class Backups(Protocol):
 
     async def list(self, target: BackupTarget) -> tuple[Backup, ...]:
         """Return the backups in the folder, the newest content first. Other objects there are ignored."""
-        ...
 
     async def save(self, target: BackupTarget, records: Records, snapshot: Snapshot, database: Database) -> None:
         """Sign, encrypt and store a backup. It appears in the store as a whole or not at all."""
-        ...
 
     async def delete(self, target: BackupTarget, names: Sequence[str]) -> None:
         """Delete these backups. Those that do not exist are ignored."""
-        ...

@@ -1,7 +1,5 @@
 """Write the objects of one add-on, and wait for what the cluster does with them."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 

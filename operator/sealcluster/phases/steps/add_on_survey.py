@@ -1,7 +1,5 @@
 """Find out what an add-on wants and what the cluster has, and compute its change. Nothing is written, so `plan` does it too."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import shlex

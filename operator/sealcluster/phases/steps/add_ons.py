@@ -4,8 +4,6 @@ The inventory names an object before it is created, and until it is deleted. Not
 repair it.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

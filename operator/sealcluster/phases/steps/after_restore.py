@@ -1,7 +1,5 @@
 """Write again what a restore of etcd has rolled back. `rules.etcd.after_restore` decides what that is."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Undo everything on a host that leaves the cluster."""
 
-from __future__ import annotations
-
 from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
 from sealcluster.core.digest import digest

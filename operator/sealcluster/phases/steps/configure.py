@@ -1,7 +1,5 @@
 """Apply changed settings to a host."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason

@@ -4,8 +4,6 @@ A host of an adopted cluster is foreign while it runs what another tool has inst
 with a built-in image.
 """
 
-from __future__ import annotations
-
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import RETRY, worded
 from sealcluster.core.errors import JobFailed, TerminalError, TransientError

@@ -3,8 +3,6 @@
 The lock is stored because an unreachable host may still be running a change.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncIterator
 from dataclasses import replace

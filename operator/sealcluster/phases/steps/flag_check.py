@@ -1,7 +1,5 @@
 """Ask the programs of the next Kubernetes version whether they accept the cluster's flags and feature gates."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason

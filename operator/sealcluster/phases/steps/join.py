@@ -1,7 +1,5 @@
 """The steps of a join that control-plane hosts and workers share: `kubeadm join`, and the reset after a failure."""
 
-from __future__ import annotations
-
 from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use
 from sealcluster.core.digest import digest

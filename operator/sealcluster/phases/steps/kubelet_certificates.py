@@ -1,7 +1,5 @@
 """Give a kubelet new keys and certificates, which SealCluster signs itself, and restart it."""
 
-from __future__ import annotations
-
 from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
 from sealcluster.core.host_view import HostView

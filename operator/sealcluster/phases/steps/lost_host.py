@@ -1,7 +1,5 @@
 """Free the pods and volumes of a host that is off, or whose loss is acknowledged."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Awaitable, Callable
 

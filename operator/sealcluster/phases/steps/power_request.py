@@ -1,7 +1,5 @@
 """Accept or refuse a value of the annotation `power`, by a new look at its hosts."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Record that a request was refused."""
 
-from __future__ import annotations
-
 from sealcluster.core.requests import with_refusal
 from sealcluster.core.state import Refusal
 from sealcluster.core.view import ClusterView

@@ -3,8 +3,6 @@
 A BMC knows no fencing number. So each order is first counted in the state record, which fails for a superseded operator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """What has to be done around a run of Helm, so that it deletes no data and misses no change. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any

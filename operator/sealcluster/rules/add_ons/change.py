@@ -3,8 +3,6 @@
 One function serves installation, update, repair and removal, for manifests and charts alike.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """What chooses the container images of a chart's entry, for a cluster and for a bundle alike. Pure."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from sealcluster.api import ClusterImage

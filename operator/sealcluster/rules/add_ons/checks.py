@@ -1,7 +1,5 @@
 """Checks that refuse an application, or an upgrade of Kubernetes that an add-on does not support. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

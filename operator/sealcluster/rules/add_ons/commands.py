@@ -1,7 +1,5 @@
 """The commands of an image, and the digests that tell whether they have run with today's inputs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from sealcluster.core.digest import digest, digest_items

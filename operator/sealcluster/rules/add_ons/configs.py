@@ -1,7 +1,5 @@
 """Which entries of `spec.configs` concern an application, so that its commands run again when they change. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any

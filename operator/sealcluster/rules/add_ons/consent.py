@@ -1,7 +1,5 @@
 """Describes the change of an add-on, and refuses what nobody has agreed to. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, DeleteHooks, TakeOver

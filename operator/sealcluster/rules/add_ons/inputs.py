@@ -1,7 +1,5 @@
 """The desired state of an add-on: its values, its rendered files, its charts, and their digest. Pure."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

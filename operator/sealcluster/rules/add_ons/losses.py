@@ -1,7 +1,5 @@
 """The data that the change of an add-on cannot keep, each as a UID and a sentence. Pure."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Callable, Iterator
 

@@ -1,7 +1,5 @@
 """What an application or an add-on waits for before it is installed."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from itertools import takewhile

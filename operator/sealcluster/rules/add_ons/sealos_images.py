@@ -1,7 +1,5 @@
 """Recognise application images that rely on sealos: on one fixed host that runs them all, or on its program there."""
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """The state of an add-on, and the step that reconciles it. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum, auto

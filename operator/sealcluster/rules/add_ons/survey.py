@@ -1,7 +1,5 @@
 """What an add-on wants, what the cluster has of it, and whose that is. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property

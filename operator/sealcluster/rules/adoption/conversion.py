@@ -3,8 +3,6 @@
 All hosts are prepared before the first one is updated.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator
 from dataclasses import replace

@@ -4,8 +4,6 @@ A change is intended, is carried over, was accepted by its name, or stops the co
 can be accepted, so a setting that nobody has thought of never costs data.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from enum import StrEnum
 from fnmatch import fnmatchcase

@@ -1,7 +1,5 @@
 """Check a cluster that another tool has made: what is fine, what forbids its adoption, and what people should know."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence

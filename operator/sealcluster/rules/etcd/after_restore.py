@@ -4,8 +4,6 @@
 here: their phases observe them.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from sealcluster.core.digest import digest

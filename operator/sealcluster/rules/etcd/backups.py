@@ -3,8 +3,6 @@
 Backups are ordered by their content, not by the time of their upload.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from sealcluster.api import duration

@@ -1,7 +1,5 @@
 """Interpret what etcd reports of itself: its alarms, its size against its quota, and its list of members."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Iterator
 from functools import lru_cache

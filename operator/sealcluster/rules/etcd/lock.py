@@ -1,7 +1,5 @@
 """Decide whether an unreachable host may still be changing etcd's members."""
 
-from __future__ import annotations
-
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits

@@ -1,7 +1,5 @@
 """Compare the quota that the spec gives etcd with the databases of its members."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Tell how far a restore of etcd has come, from the state record and the hosts' journals."""
 
-from __future__ import annotations
-
 from sealcluster.api import RESTORE_ANNOTATION
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import JournalEntry, Snapshot

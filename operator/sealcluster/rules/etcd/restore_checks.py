@@ -1,7 +1,5 @@
 """Decide when etcd needs a restore, which snapshot to suggest for it, and why a restore must not begin."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -4,8 +4,6 @@ A command leaves them on the hosts, because nothing runs after it. An operator i
 date, because its own records cannot be read while the cluster is down.
 """
 
-from __future__ import annotations
-
 from sealcluster.api import API_VERSION, KIND, duration
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView

@@ -1,7 +1,5 @@
 """Decide when a control-plane host needs a snapshot of etcd, and which of its snapshots must stay."""
 
-from __future__ import annotations
-
 from sealcluster.api import SNAPSHOT_ANNOTATION, duration
 from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest

@@ -4,8 +4,6 @@ etcd may leave a minor version only when every member runs a late patch of it. O
 and voters can become learners.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from sealcluster.api.conditions import Reason

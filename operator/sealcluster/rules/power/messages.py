@@ -1,7 +1,5 @@
 """What people are told about dead hosts, their power and their BMCs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

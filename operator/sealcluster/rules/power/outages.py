@@ -4,8 +4,6 @@ The record of an outage has that wish (`cause`), the conditions under which it w
 and what was seen so far (`step`). A cut needs all conditions to hold again at each order. Powering on needs none of them.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from sealcluster.api import POWER_ANNOTATION

@@ -4,8 +4,6 @@ The proof is the UUID or the serial number of the hardware: the host reads them 
 systems. Where neither helps, the host's entry may state the system. Two different UUIDs outweigh everything else.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import uuid

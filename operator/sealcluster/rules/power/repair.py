@@ -1,7 +1,5 @@
 """Decide whether `spec.hostRepair` may power a dead host off."""
 
-from __future__ import annotations
-
 import math
 
 from sealcluster.api import duration

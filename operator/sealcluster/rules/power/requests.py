@@ -1,7 +1,5 @@
 """Decide what becomes of a person's request to switch a host, or to believe that it is off."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from sealcluster.api import POWER_ANNOTATION

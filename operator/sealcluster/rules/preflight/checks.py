@@ -8,8 +8,6 @@ Some checks run only on hosts that no cluster has claimed, because a cluster's o
 fail them. Their remedies would destroy a cluster whose records are lost.
 """
 
-from __future__ import annotations
-
 import statistics
 from collections.abc import Callable, Iterable, Iterator
 

@@ -1,7 +1,5 @@
 """The commands and kernel modules that a host must have, and the packages that have them. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from sealcluster.core.facts import HostFacts

@@ -1,7 +1,5 @@
 """The preflight check of free disk space. Below its eviction threshold, the kubelet evicts pods and takes no more."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import lru_cache

@@ -3,8 +3,6 @@
 Each adds a line to the report only if it has found something.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from sealcluster.api.conditions import Reason

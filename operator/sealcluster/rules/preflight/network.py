@@ -1,7 +1,5 @@
 """The preflight checks of a host's network: its ports, addresses and routes, its connections to other hosts, and IPVS."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Iterable, Iterator
 from functools import lru_cache

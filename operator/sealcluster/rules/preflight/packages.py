@@ -1,7 +1,5 @@
 """Which packages would let a host pass preflight. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from sealcluster.core.facts import HostFacts

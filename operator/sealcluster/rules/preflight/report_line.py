@@ -1,7 +1,5 @@
 """A line of the preflight report."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from sealcluster.api.conditions import Reason

@@ -4,8 +4,6 @@ We switch that check off, because it fails on kernels without a configuration fi
 instead.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -3,8 +3,6 @@
 People control the first two with `spec.rollout.approval` and `spec.rollout.windows`.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from datetime import UTC, datetime

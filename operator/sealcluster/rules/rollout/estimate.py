@@ -3,8 +3,6 @@
 A step brings one host to one minor version.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 kubeadm upgrades a host with the settings that the cluster has, and those of the spec follow. So both must be accepted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any

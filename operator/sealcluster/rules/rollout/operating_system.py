@@ -3,8 +3,6 @@
 It runs the user's task (`spec.rollout.task`), then reboots the host if the system asks for that.
 """
 
-from __future__ import annotations
-
 from sealcluster.api import Reboot, duration
 from sealcluster.core import ops
 from sealcluster.core.digest import digest

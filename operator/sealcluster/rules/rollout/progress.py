@@ -5,8 +5,6 @@ after its drain, and `updating` from then on. An `unconfigured` host has other s
 host is `ahead` if it runs a newer Kubernetes than the spec asks for.
 """
 
-from __future__ import annotations
-
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_SCRIPT, SETTINGS_JOB, UPDATE_JOB
 from sealcluster.core.view import ClusterView

@@ -1,7 +1,5 @@
 """Bring the state record up to date with the versions and settings that the hosts run."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from sealcluster.core.images import version_numbers

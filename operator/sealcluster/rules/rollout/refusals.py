@@ -1,7 +1,5 @@
 """Tell which hosts have refused new settings and returned to their former ones, and what waits for them."""
 
-from __future__ import annotations
-
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import SETTINGS_JOB
 from sealcluster.core.ops import FILES_REFUSED, KUBELET_REFUSED

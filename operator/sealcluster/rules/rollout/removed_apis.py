@@ -1,7 +1,5 @@
 """Warn of APIs that clients still request and that the upgrade to the spec's version removes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from sealcluster.core.images import version_numbers

@@ -1,7 +1,5 @@
 """Choose the hosts whose update begins now, and tell what each of the others waits for."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property, partial
 
