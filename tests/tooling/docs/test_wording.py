@@ -28,8 +28,6 @@ AVOIDED = {
     "kept images": r"kept images",
 }
 """The words that the list avoids, with their patterns. No pattern can tell the meanings of "take over" and "take back" apart."""
-NOT_REWORDED = {DOCS / "design/architecture.md", DOCS / "design/simulation.md"}
-"""These pages do not follow the word list yet."""
 BEFORE_LIST, _, _REST = (ROOT / "CONTRIBUTING.md").read_text().partition("### Word list")
 WORD_LIST, _, AFTER_LIST = _REST.partition("\n## ")
 NO_PROSE = re.compile(r"```.*?```|`[^`\n]*`|\]\([^)]*\)|<a id=[^>]*>", re.DOTALL)
@@ -45,7 +43,7 @@ def name_of(page):
     return str(page.relative_to(ROOT))
 
 
-@pytest.mark.parametrize("page", sorted(set(PAGES) - GENERATED - NOT_REWORDED), ids=name_of)
+@pytest.mark.parametrize("page", sorted(set(PAGES) - GENERATED), ids=name_of)
 def test_a_page_keeps_to_the_word_list(page):
     text = BEFORE_LIST + AFTER_LIST if page.name == "CONTRIBUTING.md" else page.read_text()
     assert avoided_words(text) == []
