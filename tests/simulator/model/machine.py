@@ -343,7 +343,11 @@ class Machine:
         damaged = set()
         for name, written in self.manifest_copies.items():
             content, copy = self.files.read(f"{MANIFESTS}/{name}"), self.healthy_manifests.get(name, written)
-            if content is not None and content != copy and (copy.startswith(content) or b"\0" in content):
+            if content is None or content == copy:
+                continue
+            # The model's manifests have their flags last, so one with fewer flags is the beginning of its former version.
+            is_cut_off = copy.startswith(content) and not content.endswith(b"\n")
+            if is_cut_off or b"\0" in content:
                 damaged.add(name)
         return frozenset(damaged)
 
