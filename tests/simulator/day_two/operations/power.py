@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from sealcluster.api import POWER_ANNOTATION
+from sealcluster.status.report import Report
 from simulator.day_two.administrator import Administrator
 from simulator.day_two.lasting import Fault, names_host
 from simulator.day_two.operations.faults import stays_down
@@ -31,11 +32,24 @@ async def switch_off(admin: Administrator) -> None:
     name = admin.rng.choice(workers) if workers and len(admin.control_plane()) < 3 else admin.any_host()
     _ask(admin, "off", name)
 
+    machine = admin.model.machine(name)
+
+    def press_button() -> None:
+        if name not in admin.lost:
+            admin.model.power_on(machine)
+
+    def has_unverified_bmc(report: Report) -> bool:
+        """Records from before the identity check must not use the BMC, and the status says so."""
+        return name not in report.view.state.bmcs and names_host(name)(report)
+
     def end() -> None:
-        if admin.entry(name) is not None and name not in admin.given_up:
-            _ask(admin, "on", name)
-        elif name not in admin.lost:
-            admin.model.power_on(admin.model.machine(name))
+        if admin.entry(name) is None or name in admin.given_up:
+            press_button()
+            return
+        _ask(admin, "on", name)
+        admin.faults.append(
+            Fault(f"{name} is off, and its BMC is unverified", has_unverified_bmc, press_button, lambda: not machine.powered)
+        )
 
     admin.faults.append(Fault(f"{name} is asked to be off", names_host(name), end, is_wanted=True))
 
