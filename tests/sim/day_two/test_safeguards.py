@@ -62,7 +62,7 @@ SAFEGUARDS = {
         "left without an approval",
     ),
     "a PDB holds a power cut back": Safeguard(
-        {"rules.power.outages.was_drained_for_maintenance": lambda _host: True},
+        {"rules.power.outages.is_drained": lambda _view, _host: True},
         "1+1 plain outside-operator 2 bmcs,pdb,power-cycle",
         "is cut although a PDB protects its pods",
     ),
