@@ -4,6 +4,6 @@
 - before: 1.30.0
   text: three vulnerabilities of containerd (1.7.34)
 - text: a file in /etc/containerd/conf.d can take the cluster's settings from containerd unnoticed
-- text: processes in pods may open only 1,024 files unless they raise their limit
+- text: programs in pods may open only 1,024 files unless they raise their limit
 - from: 1.30.0
   text: a pull waits long for a registry host that is off
