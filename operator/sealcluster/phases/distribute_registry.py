@@ -17,7 +17,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.images import image_set
 from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.ops import CommitRegistry, FetchParts, Job, PrepareRegistry, RunScript
-from sealcluster.core.permits import HOST_WORK
+from sealcluster.core.permits import CLUSTER_WORK, HOST_WORK, Permit
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -77,6 +77,10 @@ class DistributeRegistry(Phase):
                 actions.append(action)
         actions.extend(_plan_copies(view))
         return PhasePlan(tuple(actions), self._outage_problems(view), done=done, total=len(view.registry_hosts))
+
+    def permit_of(self, view: ClusterView, action: Action) -> Permit:
+        """Count the filling of a registry as work for the whole cluster while no other registry has all images."""
+        return CLUSTER_WORK if action.type is SYNC and not _complete_registries(view) else self.permit
 
     def _next_step(self, view: ClusterView, host: HostView) -> Action | None:
         """Return the first step that a registry host lacks: start the registry, offer the parts, fill the registry."""

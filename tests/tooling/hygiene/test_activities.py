@@ -20,7 +20,7 @@ PACKAGE = Path(phases.__file__).parents[1]
 TABLE = ROOT / "tests/golden/permits.txt"
 LEGEND = """\
 Which action may start during which activity, and which inputs it needs. UPDATE_GOLDEN=1 writes this file.
-+ it runs   . it waits   ~ it is postponed, and Ready does not wait for it   * its phase may waive inputs for single actions
++ it runs   . it waits   ~ it is postponed, and Ready does not wait for it   * its phase may choose another permit for single actions
 """
 
 
