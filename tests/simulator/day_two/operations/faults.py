@@ -99,7 +99,7 @@ async def fill_etcd(admin: Administrator) -> None:
             "etcd is full",
             has_reason(Reason.ETCD_FULL),
             lambda: setattr(etcd, "alarm", False),
-            prevents_ready=lambda: admin.kube.etcd is etcd,
+            prevents_ready=lambda: admin.kube.etcd is etcd and etcd.alarm,  # a higher quota also ends it
         )
     )
 
