@@ -79,8 +79,8 @@ class DistributeRegistry(Phase):
         return PhasePlan(tuple(actions), self._outage_problems(view), done=done, total=len(view.registry_hosts))
 
     def permit_of(self, view: ClusterView, action: Action) -> Permit:
-        """Count the filling of a registry as work for the whole cluster while no other registry has all images."""
-        return CLUSTER_WORK if action.type is SYNC and not _complete_registries(view) else self.permit
+        """Count the steps towards a filled registry as work for the whole cluster while no registry has all images."""
+        return CLUSTER_WORK if action.type in (START, OFFER, SYNC) and not _complete_registries(view) else self.permit
 
     def _next_step(self, view: ClusterView, host: HostView) -> Action | None:
         """Return the first step that a registry host lacks: start the registry, offer the parts, fill the registry."""
