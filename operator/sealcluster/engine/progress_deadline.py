@@ -9,6 +9,7 @@ from sealcluster.core.facts import HostFacts
 from sealcluster.core.gates import GateWait
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Kind
 from sealcluster.engine.deadlocks import cycle_of_waits, describe_cycle
 from sealcluster.engine.planner import all_actions
 from sealcluster.phases import Phase
@@ -59,8 +60,7 @@ class ProgressDeadline:
         for action in waiting:
             if isinstance(action.waiting_for, GateWait):
                 return (_closed_gate(view, action, waited),)
-        waiting_for_hosts = [action for action in waiting if action.watch]
-        overdue = waiting_for_hosts or waiting
+        overdue = _first_causes(waiting)
         earliest = overdue[0].phase
         return tuple(_timed_out(action, phases[earliest]) for action in overdue if action.phase == earliest)
 
@@ -70,6 +70,19 @@ class ProgressDeadline:
         if view.spec.paused or any(action.key not in view.failures for action in running.values()):
             return True
         return any(_runs_a_job(host.facts) for host in view.hosts.values() if host.facts)
+
+
+def _first_causes(waiting: list[Action]) -> list[Action]:
+    """Return the waiting actions to report. A wait for a person comes before those that only wait for other steps."""
+    on_hosts = [action for action in waiting if action.watch]
+    for_people = [action for action in waiting if _waits_for(action, Kind.PERSON)]
+    if for_people and all(_waits_for(action, Kind.STEP) for action in on_hosts):
+        return for_people
+    return on_hosts or waiting
+
+
+def _waits_for(action: Action, kind: Kind) -> bool:
+    return action.awaited is not None and action.awaited.kind is kind
 
 
 def _runs_a_job(facts: HostFacts) -> bool:
