@@ -72,5 +72,5 @@ def _check_deletion(admin: Administrator) -> None:
         if machine.name in admin.given_up:
             continue
         assert machine.owner is None, f"{machine.name} still belongs to the deleted cluster"
-        if not admin.spec.get("adopt"):  # the former tool's files stay
+        if not management.history[-1].adopted:  # the former tool's files stay
             assert not machine.leftovers(), f"{machine.name} is not clean: {', '.join(machine.leftovers())}"

@@ -160,6 +160,9 @@ def _edit(admin: Administrator, problem: Problem, remedy: str) -> bool:
         admin.set_version(OLD_VERSION if "set spec.images back" in remedy else NEW_VERSION)
     elif version := re.match(r"set spec.images to an image of (v[\d.]*\d)", remedy):
         admin.set_version(version[1])
+    elif remedy.startswith("to delete all its data, remove spec.adopt"):
+        admin.spec.pop("adopt", None)
+        admin.apply()
     elif problem.reason is Reason.ADOPTION_REFUSED and remedy == "remove the annotation":
         admin.withdraw(problem.message.partition(":")[0])
     elif (refused := re.search(r"remove the annotation (sealcluster\.io/[a-z-]+)", remedy)) and not remedy.startswith("restore another"):

@@ -136,7 +136,7 @@ class ModelBmcs:
         if power is Power.OFF:
             self._model.power_off(machine)
             bmc.hangs_at = 0
-        elif not self.has_power(machine.name):
+        elif bmc.obeys and not self.has_power(machine.name):  # the machine may have been destroyed since the order
             bmc.hangs_at = boot = machine.boots
             await asyncio.sleep(self._model.timing.sample("boot", machine.name))
             if bmc.boots and bmc.hangs_at == boot == machine.boots:
