@@ -169,7 +169,11 @@ def test_a_host_that_is_back_from_maintenance_takes_pods_before_the_gate_is_aske
 @pytest.mark.parametrize("gates", [None, [HEALTH]], ids=["without gates", "with a gate"])
 def test_an_idle_cluster_reads_neither_volumes_nor_gates(monkeypatch, gates):
     calls = Counter()
-    latency = ModelWorkload._latency
+    latency, leader_leases = ModelWorkload._latency, ModelWorkload.leader_leases
+
+    async def counted_leases(workload):
+        calls["leases"] += 1
+        return await leader_leases(workload)
 
     async def counted(workload):
         calls["requests"] += 1
@@ -180,7 +184,9 @@ def test_an_idle_cluster_reads_neither_volumes_nor_gates(monkeypatch, gates):
         add_local_volume(add_ons.api(sim), "w1", "data", pod="db")
         await asyncio.sleep(10 * MINUTE)
         monkeypatch.setattr(ModelWorkload, "_latency", counted)
+        monkeypatch.setattr(ModelWorkload, "leader_leases", counted_leases)
         await asyncio.sleep(30 * MINUTE)
-        assert 0 < calls["requests"] <= IDLE_CALLS
+        assert 0 < calls["leases"] <= 40  # one reading in 45 seconds shows that scheduler and controller manager work
+        assert 0 < calls["requests"] - calls["leases"] <= IDLE_CALLS
 
     simulate(cluster(*HOSTS, rollout={"gates": gates}), scenario)
