@@ -1902,20 +1902,26 @@ spec:
                 type: object
                 default: {}
               hostRepair:
-                description: 'Node fencing. If set, the operator powers off a dead host that has a bmc, fails its pods and
-                  volumes over, and powers it on again. Default: dead hosts wait for a person.'
+                description: 'Node fencing and auto-repair. If set, the operator powers off a dead host that has a bmc, fails
+                  its pods and volumes over, and powers it on again. Default: dead hosts wait for a person, and so do sick
+                  ones that no restart of a unit heals.'
                 properties:
                   after:
                     default: 10m
-                    description: 'How long both the kubelet and the SSH server must have been silent, at least 1m. Choose
-                      more than your slowest host needs for a reboot. Numbers with units, such as 1h30m: y (365 days), w,
-                      d, h, m (minutes) or s. Default: 10m.'
+                    description: 'How long both the kubelet and the SSH server must have been silent before a host with a
+                      bmc is fenced, at least 1m. Choose more than your slowest host needs for a reboot. Numbers with units,
+                      such as 1h30m: y (365 days), w, d, h, m (minutes) or s. Default: 10m.'
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
                     - rule: self.matches("^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$")
                       message: 'must be a duration such as 90s, 1h30m or 10y: whole numbers with y, w, d, h, m or s, more
                         than zero'
+                  rebuild:
+                    type: boolean
+                    description: 'Whether to reboot a host that answers over SSH but cannot start pods, and then to rebuild
+                      the state of its container runtime and kubelet. It also replaces an etcd member with damaged data. It
+                      needs no bmc. Local volumes and the Node''s labels stay. Default: false.'
                 type: object
               deletionPolicy:
                 description: 'What happens when the SealCluster is deleted. Retain: the cluster keeps running. Reset: all

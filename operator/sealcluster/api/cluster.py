@@ -32,6 +32,9 @@ POWER_ANNOTATION = f"{GROUP}/power"
 """`on:<host>`, `off:<host>` or `cycle:<host>`: control this host's power through its BMC. `is-off:<host>`: this host is off, so its pods and volumes may
 fail over; separate several with commas. Each value is carried out or refused once; to ask for the same again, append `@` and any text."""
 
+REPAIR_ANNOTATION = f"{GROUP}/repair"
+"""`<host>`: allow the repairs of `spec.hostRepair.rebuild` once for this host. To ask again, append `@` and any text."""
+
 SNAPSHOT_ANNOTATION = f"{GROUP}/snapshot"
 """A new value makes every control-plane host take a snapshot of etcd now."""
 

@@ -14,6 +14,7 @@ from sealcluster.api.cluster import GROUP as GROUP
 from sealcluster.api.cluster import KIND as KIND
 from sealcluster.api.cluster import PLURAL as PLURAL
 from sealcluster.api.cluster import POWER_ANNOTATION as POWER_ANNOTATION
+from sealcluster.api.cluster import REPAIR_ANNOTATION as REPAIR_ANNOTATION
 from sealcluster.api.cluster import RESTORE_ANNOTATION as RESTORE_ANNOTATION
 from sealcluster.api.cluster import RETIRE_AUTHORITIES_ANNOTATION as RETIRE_AUTHORITIES_ANNOTATION
 from sealcluster.api.cluster import RETRY_ANNOTATION as RETRY_ANNOTATION

@@ -1,4 +1,4 @@
-"""The BMC of a host, and the automatic repair of dead hosts."""
+"""The BMC of a host, and the automatic repair of dead and sick hosts."""
 
 from typing import Annotated, ClassVar
 
@@ -61,8 +61,12 @@ class Bmc(ApiModel):
 
 
 class HostRepair(ApiModel):
-    """When the operator fences a dead host: it powers the host off, fails its pods over and powers it on again."""
+    """Which repairs of hosts may interrupt their pods."""
 
     after: Duration = "10m"
-    """How long both the kubelet and the SSH server must have been silent, at least 1m. Choose more than your slowest host needs for a reboot.
-    Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
+    """How long both the kubelet and the SSH server must have been silent before a host with a bmc is fenced, at least 1m. Choose more than your
+    slowest host needs for a reboot. Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
+
+    rebuild: Flag | None = None
+    """Whether to reboot a host that answers over SSH but cannot start pods, and then to rebuild the state of its container runtime and kubelet.
+    It also replaces an etcd member with damaged data. It needs no bmc. Local volumes and the Node's labels stay. Default: false."""

@@ -140,8 +140,8 @@ class SealClusterSpec(ApiModel):
     """How hosts are drained, updated and removed from the cluster."""
 
     host_repair: HostRepair | None = None
-    """Node fencing. If set, the operator powers off a dead host that has a bmc, fails its pods and volumes over, and powers it on again.
-    Default: dead hosts wait for a person."""
+    """Node fencing and auto-repair. If set, the operator powers off a dead host that has a bmc, fails its pods and volumes over, and powers
+    it on again. Default: dead hosts wait for a person, and so do sick ones that no restart of a unit heals."""
 
     deletion_policy: DeletionPolicy = DeletionPolicy.RETAIN
     """What happens when the SealCluster is deleted. Retain: the cluster keeps running. Reset: all hosts are cleaned. With adopt,

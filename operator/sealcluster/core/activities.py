@@ -36,6 +36,8 @@ class Activity(Enum):
     """The host changes its address."""
     UPDATE = auto()
     """The host is drained for an update, and may reboot."""
+    REPAIR = auto()
+    """The host is sick, and is being rebooted or rebuilt, or its etcd member is being replaced."""
 
 
 def cluster_activities(state: StateRecord, *, deleting: bool = False) -> frozenset[Activity]:
@@ -69,6 +71,8 @@ def host_activities(host: HostView) -> frozenset[Activity]:
         found.append(Activity.MOVE)
     if entry is not None and entry.drained_for_update:
         found.append(Activity.UPDATE)
+    if host.treatment.running:
+        found.append(Activity.REPAIR)
     return frozenset(found) if found else _IDLE
 
 

@@ -11,7 +11,7 @@ from sealcluster.core.facts import HostFacts
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.plan import Problem
 from sealcluster.core.reuse import cached_property, with_clocks
-from sealcluster.core.state import InventoryEntry, Outage, Step
+from sealcluster.core.state import InventoryEntry, Outage, Step, Treatment
 from sealcluster.core.symptoms import Symptom
 
 if TYPE_CHECKING:
@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
 BOOT_TIME = 900.0
 """Seconds for which the silence of a host that is being updated counts as its reboot. Large servers need several minutes."""
+UNTREATED = Treatment()
 
 
 def unless_ended(outage: Outage | None) -> Outage | None:
@@ -77,6 +78,7 @@ class HostView:
     """Seconds since the observation of `facts` began."""
     outage: Outage | None = None
     """Its outage, unless that has ended."""
+    treatment: Treatment = UNTREATED
 
     @cached_property
     def activities(self) -> frozenset[Activity]:
@@ -123,9 +125,9 @@ class HostView:
 
     @property
     def booting(self) -> bool:
-        """True while a host that is being updated does not answer because it probably reboots."""
-        expected = self.entry is not None and self.entry.drained_for_update and self.unreachable_for < BOOT_TIME
-        return expected and self.error is not None and not self.error.terminal
+        """True while a host that is being updated or repaired does not answer because it probably reboots."""
+        expected = (self.entry is not None and self.entry.drained_for_update) or bool(self.treatment.boot_id)
+        return expected and self.error is not None and not self.error.terminal and self.unreachable_for < BOOT_TIME
 
     @cached_property
     def set_aside(self) -> bool:

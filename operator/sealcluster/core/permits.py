@@ -71,7 +71,7 @@ CLUSTER_WORK = Permit(
         {Activity.AFTER_RESTORE, Activity.REBUILD, Activity.CA_ROTATION, Activity.KEY_ROTATION, Activity.MOVE, Activity.UPDATE}
     ),
     needs=frozenset({*RECORDS, Input.CONFIRMED_IF_INSIDE, Input.HOST_FILES}),
-)
+).also_during(Activity.REPAIR)
 """Work whose result the whole cluster needs. It goes on beside the activities that need ordinary work to finish."""
 HOST_WORK = replace(CLUSTER_WORK, concerns_only_its_host=True)
 """Work that brings one host to the spec."""

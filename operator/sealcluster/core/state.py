@@ -40,7 +40,9 @@ _ONLY_IF_SET = frozenset(
         "bmcs",
         "outages",
         "power_request",
+        "repair_request",
         "repairs",
+        "treatments",
         "serial_number",
         "system_digest",
         "urgent",
@@ -320,6 +322,22 @@ class Outage(Record):
 
 
 @dataclass(frozen=True, slots=True)
+class Treatment(Record):
+    """The repairs of a host that answers but is sick. Each step is recorded before it begins, so that no new operator repeats it."""
+
+    steps: Mapping[str, float] = field(default_factory=dict)
+    """When each step last began, by the name of its action."""
+    running: str = ""
+    """The step that interrupts the host now; empty: none."""
+    boot_id: str = ""
+    """The boot that this step ends; empty if it does not reboot."""
+    cause: str = ""
+    """The part that had failed when the latest step began. It quotes no log, because the record has no secrets."""
+    asked: bool = False
+    """True from a person's request until the host is well, or no step is left."""
+
+
+@dataclass(frozen=True, slots=True)
 class FlagCheck(Record):
     """What the programs of a Kubernetes version last said about the cluster's flags and feature gates."""
 
@@ -431,6 +449,10 @@ class StateRecord(Record):
     """When `spec.hostRepair` last ordered the power to be cut. Like the two fields before it, by host."""
     power_request: str = ""
     """The latest value of the annotation `power` that was accepted."""
+    treatments: Mapping[str, Treatment] = field(default_factory=dict)
+    """By host."""
+    repair_request: str = ""
+    """The latest value of the annotation `repair` that was accepted."""
     from_backup: bool = False
     """True while this record, and the keys that are stored beside it, may be older than what the hosts have: `recover` wrote them, or a host has
     seen a higher fencing number or an unknown generation. Nothing is changed until a control-plane host has confirmed
@@ -487,13 +509,19 @@ class StateRecord(Record):
         """A copy without this host. If its `kubeadm init` is not known to have succeeded, another host may make the next attempt."""
         init = replace(self.init, host="") if self.init.host == name and not self.init.initialized else self.init
         changing = "" if self.changing == name else self.changing
-        by_host: dict[str, Any] = {key: _without(getattr(self, key), name) for key in ("inventory", "bmcs", "outages", "repairs")}
+        of_hosts = ("inventory", "bmcs", "outages", "repairs", "treatments")
+        by_host: dict[str, Any] = {key: _without(getattr(self, key), name) for key in of_hosts}
         return replace(self, init=init, changing=changing, **by_host)
 
     def with_outage(self, name: str, outage: Outage | None) -> StateRecord:
         """A copy in which the host has this outage, or none."""
         others = _without(self.outages, name)
         return replace(self, outages=others | {name: outage} if outage is not None and name in self.inventory else others)
+
+    def with_treatment(self, name: str, **changes: Any) -> StateRecord:
+        """A copy in which the host's treatment has these values, unless the host has been removed meanwhile."""
+        treatment = replace(self.treatments.get(name, Treatment()), **changes)
+        return replace(self, treatments={**self.treatments, name: treatment}) if name in self.inventory else self
 
     def with_released(self, *names: str) -> StateRecord:
         """A copy that remembers that these hosts have left, because a restore of etcd may bring their Nodes back."""
@@ -572,7 +600,8 @@ class StateRecord(Record):
         data["rotation"] = _parse(RotationRecord, data.get("rotation", {}))
         data["encryption"] = _parse(EncryptionRecord, data.get("encryption", {}))
         of_images = ((ImageRecord, name) for name in ("images", "upgrade_path", "former_rootfs"))
-        for kind, name in ((FirstKey, "first_keys"), (GuestRecord, "guests"), (BmcRecord, "bmcs"), (Outage, "outages"), *of_images):
+        of_hosts = ((FirstKey, "first_keys"), (BmcRecord, "bmcs"), (Outage, "outages"), (Treatment, "treatments"))
+        for kind, name in ((GuestRecord, "guests"), *of_hosts, *of_images):
             data[name] = {key: _parse(kind, record) for key, record in data.get(name, {}).items()}
         return _parse(cls, data)
 

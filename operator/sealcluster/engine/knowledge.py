@@ -12,7 +12,7 @@ from sealcluster.api import Host, SealClusterSpec
 from sealcluster.core.builtin import FLANNEL, recipe_of
 from sealcluster.core.deliveries import ImageUse
 from sealcluster.core.facts import ClusterFacts, HostFacts
-from sealcluster.core.host_view import HostView, unless_ended
+from sealcluster.core.host_view import UNTREATED, HostView, unless_ended
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.kept_images import DamagedCopy
 from sealcluster.core.masking import SecretMask, current_mask
@@ -294,6 +294,7 @@ def _host_view(known: Knowledge, name: str, now: float) -> HostView:
         silent_for=None if observation.silent_since is None else now - observation.silent_since,
         facts_age=now - observation.facts_at,
         outage=unless_ended(known.state.outages.get(name)),
+        treatment=known.state.treatments.get(name, UNTREATED),
     )
 
 

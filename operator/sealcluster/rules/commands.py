@@ -6,6 +6,7 @@ from sealcluster.api import (
     ACKNOWLEDGE_DATA_ANNOTATION,
     ACKNOWLEDGE_LOST_ANNOTATION,
     POWER_ANNOTATION,
+    REPAIR_ANNOTATION,
     RESTORE_ANNOTATION,
     RETIRE_AUTHORITIES_ANNOTATION,
     ROTATE_AUTHORITIES_ANNOTATION,
@@ -74,6 +75,13 @@ def power_command(view: ClusterView, request: PowerRequest) -> str:
     if view.by_operator and not view.inside:
         return _annotate(view, POWER_ANNOTATION, unused_value(view.state, POWER_ANNOTATION, str(request)))
     return f"sealcluster power {request.verb} {' '.join(request.hosts)} -c {view.name}"
+
+
+def repair_command(view: ClusterView, host: str) -> str:
+    """Return how a person allows the repairs that interrupt a sick host."""
+    if view.by_operator and not view.inside:
+        return _annotate(view, REPAIR_ANNOTATION, unused_value(view.state, REPAIR_ANNOTATION, host))
+    return f"sealcluster repair {host} -c {view.name}"
 
 
 def loss_command(view: ClusterView, lost: str) -> str:

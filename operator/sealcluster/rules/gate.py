@@ -30,6 +30,7 @@ _END_OF: Mapping[Activity, Callable[[str], Wait]] = {
     Activity.REMOVAL: waits.removal,
     Activity.MOVE: lambda host: waits.for_step(f"{host} to move to its new address", MOVE_HOSTS, host),
     Activity.UPDATE: waits.update,
+    Activity.REPAIR: lambda host: waits.for_health(f"the repair of {host} to end", host),
 }
 """The wait for the end of each activity, from the name of the action's host."""
 
