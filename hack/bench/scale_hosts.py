@@ -7,6 +7,7 @@ import asyncio
 import pickle
 import resource
 import sys
+import time
 from collections import deque
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
@@ -14,7 +15,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from sealcluster.core.facts import ClusterFacts, HostFacts, ServingRequest
+from sealcluster.core.facts import ClusterFacts, HostFacts, LeaderLease, ServingRequest
 from sealcluster.core.network_facts import NetworkObjects, Outcome
 from sealcluster.core.ports import PKI, ApiServer, FactsQuery, HostTarget
 
@@ -132,6 +133,14 @@ class WireWorkloads:
         found: NetworkObjects = await self._wire.ask("network")
         return found
 
+    async def leader_leases(self) -> Mapping[str, LeaderLease]:
+        """The Leases, which were renewed a moment ago."""
+        return dict.fromkeys(await self._wire.ask("leases"), LeaderLease(time.time(), 15))
+
+    async def pod_refusal(self) -> str:
+        """The answer to a dry run of a new pod."""
+        return str(await self._wire.ask("admission"))
+
     async def serving_requests(self) -> tuple[ServingRequest, ...]:
         """No kubelet asks for a certificate."""
         return ()
@@ -151,7 +160,11 @@ def open_connections(path: str) -> int:
 async def serve(stored: dict[str, Any], path: str) -> None:
     """Answer requests until killed."""
     raise_file_limit()
-    answers = {**stored["hosts"], **stored["descriptions"], "workload": stored["workload"], "network": stored["network"]}
+    answers = {
+        **stored["hosts"],
+        **stored["descriptions"],
+        **{name: stored[name] for name in ("workload", "network", "leases", "admission")},
+    }
     connections = 0
 
     async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -57,6 +57,8 @@ def create(control_planes: int, workers: int) -> dict[str, Any]:
         workload = plane.workloads.open("", endpoints, "apiserver.cluster.local", management.pki)
         stored["workload"] = pickle.dumps(await workload.facts())
         stored["network"] = pickle.dumps(await workload.network_objects())
+        stored["leases"] = pickle.dumps(tuple(await workload.leader_leases()))
+        stored["admission"] = pickle.dumps(await workload.pod_refusal())
         await plane.end()
 
     clock.run(main(), limit=10 * LIMIT)

@@ -360,6 +360,9 @@ class _CountedWorkload:
     async def lease_refusal(self, name: str) -> str:
         return await self._effects.read(lambda: self._inner.lease_refusal(name))
 
+    async def pod_refusal(self) -> str:
+        return await self._effects.read(self._inner.pod_refusal)
+
     async def kubeadm_version(self) -> str:
         return await self._effects.read(self._inner.kubeadm_version)
 

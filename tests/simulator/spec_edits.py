@@ -131,6 +131,7 @@ VALUES: Mapping[str, Sequence[Any]] = {
     "rollout.task.timeout": ["5m"],
     "rollout.removalApproval": ["Never"],
     "hostRepair.after": ["5m"],
+    "hostRepair.rebuild": [True],
 }
 """Values by path. Booleans and enumerations need no entry. Values for a whole section stand for its fields."""
 

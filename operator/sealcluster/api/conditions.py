@@ -138,6 +138,7 @@ class Reason(StrEnum):
     # WorkersReady, EndpointReachable
     NODES_NOT_READY = "NodesNotReady"
     HOST_UNHEALTHY = "HostUnhealthy"
+    HOST_NEEDS_REPAIR = "HostNeedsRepair"
     NODE_PRESSURE = "NodePressure"
     SETTINGS_FAILED = "SettingsFailed"
     TASK_FAILED = "TaskFailed"

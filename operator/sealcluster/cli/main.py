@@ -48,6 +48,7 @@ GROUPS = {
     },
     "Back up and recover": {
         "power": "Control host power, or fence a dead host.",
+        "repair": "Repair a sick host or its etcd member.",
         "snapshots": "List or take snapshots of etcd.",
         "restore": "Restore etcd from a snapshot.",
         "recover": "Bring back lost records from a backup or from a host.",

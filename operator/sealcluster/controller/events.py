@@ -10,6 +10,7 @@ from sealcluster.core.plan import PhasePlan
 from sealcluster.core.requests import refusal_of
 from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
+from sealcluster.rules.diagnosis import diagnoses
 from sealcluster.rules.drift_repair import drift
 from sealcluster.rules.host_removal import differences, ineffective_acknowledgements
 from sealcluster.rules.power.messages import describe, doubted_bmcs
@@ -19,6 +20,7 @@ QUIET = 600.0
 MILESTONE = "PhaseFinished"
 CLEANED = "HostCleaned"
 POWER = "HostPower"
+REPAIR = "HostRepair"
 UNPROVEN = "BmcNotProven"
 REFUSED = "PowerRequestRefused"
 
@@ -71,7 +73,7 @@ class EventLog:
             found[reason, host, text] = Event(reason, text, warning=True)
         for host, text in differences(report.view).items():
             found[CLEANED, host] = Event(CLEANED, text, warning=False)
-        return found | _power_events(report.view)
+        return found | _power_events(report.view) | _repair_events(report.view)
 
     def _milestones(self, report: Report) -> list[Event]:
         plans = {name: plan for name, plan in report.plans.items() if report.phases[name].milestone}
@@ -99,6 +101,19 @@ def _power_events(view: ClusterView) -> dict[Key, Event]:
     refusal = refusal_of(view.state, view.annotations, POWER_ANNOTATION)
     if refusal is not None:
         found[REFUSED, refusal.value] = Event(REFUSED, view.mask(f"{refusal.value} is refused: {refusal.why}"), warning=True)
+    return found
+
+
+def _repair_events(view: ClusterView) -> dict[Key, Event]:
+    """Return an event for each diagnosis, and for the latest step of each treatment."""
+    found: dict[Key, Event] = {}
+    for each in diagnoses(view):
+        reason = (Reason.HOST_UNHEALTHY if each.host else Reason.CONTROL_PLANE_UNHEALTHY).value
+        found[reason, each.host, each.symptom.part.name, each.symptom.subject] = Event(reason, view.mask(str(each)), warning=True)
+    for host, treatment in view.state.treatments.items():
+        if treatment.cause and treatment.steps:
+            step, time = max(treatment.steps.items(), key=lambda item: item[1])
+            found[REPAIR, host, str(time)] = Event(REPAIR, f"{host}: repair of {treatment.cause}: {step}", warning=False)
     return found
 
 

@@ -289,8 +289,13 @@ class HostFacts:
     """ActiveState of the requested units (``active``, ``inactive``, ``failed``, …). Units that do not exist are absent."""
     unit_errors: Mapping[str, str] = field(default_factory=dict)
     """The last error in the log of each unit that has failed, is starting, or does not listen; empty if it has logged none."""
-    runtime_silent: bool = False
-    """True if containerd has not listed a pod within seconds."""
+    silent_units: tuple[str, ...] = ()
+    """The units that have not answered within seconds: containerd with a pod, the kubelet with its health."""
+    missing_resolver: str = ""
+    """The file from which the kubelet takes the DNS settings of pods, if it cannot be read."""
+    pod_failure: str = ""
+    pod_network_failure: str = ""
+    """containerd's refusal of the last test pod in the host's network, and of the last one with a network of its own."""
     unwritable: tuple[str, ...] = ()
     """Data directories on a file system that refuses writes."""
     registry_empty: bool = False
@@ -438,6 +443,9 @@ class ClusterFacts:
     """True if at least one CoreDNS pod is Ready, or if the cluster has no CoreDNS Deployment."""
     stale_leases: Mapping[str, str] = field(default_factory=dict)
     """The components whose Lease nobody renews, each with the words with which the API server refuses that, if it does."""
+    pod_refusal: str = ""
+    """The error with which the API server keeps failing to admit a new pod. The denial of a policy is none."""
+    has_dns_deployment: bool = True
     crowded_dns: CrowdedDns | None = None
     address_serves: bool = False
     """True if an API server answers /readyz at the control plane's own address."""

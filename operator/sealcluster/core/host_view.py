@@ -63,6 +63,8 @@ class HostView:
     """Seconds between the first and the last observation in a row that found no healthy etcd member on the host."""
     symptoms: tuple[Symptom, ...] = ()
     """The tests that it has failed for `LASTING` seconds, or ever since this process first observed it."""
+    steady_for: float = field(default=0.0, compare=False)
+    """Seconds between the first and the last observation in a row that found symptoms, or that found none."""
     node_missing: int = 0
     """Observations in a row in which the host was joined and the cluster's API had no Node of its name."""
     node_missing_for: float = field(default=0.0, compare=False)

@@ -84,6 +84,12 @@ class NetworkVerdict:
     """True if the pod network's DaemonSet is gone or its pods fail, so that applying it again may help."""
     ignored_policy: str = ""
     """A NetworkPolicy that nothing enforces, because the built-in Flannel runs alone."""
+    without_agent: tuple[str, ...] = ()
+    """The hosts on which a pod of the network or of kube-proxy is missing or not ready."""
+    lacks_dns: bool = False
+    """True if the Service of cluster DNS has no endpoints, and nothing else answers at its address."""
+    lacks_proxy: bool = False
+    """True if kube-proxy's DaemonSet is gone, and no pod network does its work."""
 
     @property
     def fault(self) -> str:
@@ -115,7 +121,22 @@ def judge(evidence: NetworkEvidence, *, established: bool) -> NetworkVerdict:
         built_in=evidence.built_in,
         lacks_objects=_lacks_objects(evidence),
         ignored_policy=evidence.objects.ignored_policy if evidence.built_in else "",
+        without_agent=tuple(evidence.hosts if evidence.missing_is_lasting else (pod.node for pod, _ in evidence.unready_pods)),
+        lacks_dns=not evidence.objects.dns_pods and _never_answers(evidence, Target.DNS),
+        lacks_proxy=_lacks_proxy(evidence),
     )
+
+
+def _never_answers(evidence: NetworkEvidence, target: Target) -> bool:
+    findings = [finding for finding in evidence.findings if finding.target is target]
+    return bool(findings) and all(finding.lasting and finding.outcome is Outcome.SILENT for finding in findings)
+
+
+def _lacks_proxy(evidence: NetworkEvidence) -> bool:
+    """Return `NetworkVerdict.lacks_proxy`. Its rules outlast it, so beside Flannel an answer proves no replacement."""
+    if KUBE_PROXY in evidence.objects.daemon_sets or evidence.objects.has_other_policies:
+        return False
+    return evidence.objects.daemon_sets == {FLANNEL} or _never_answers(evidence, Target.SERVICE)
 
 
 def _lasting(evidence: NetworkEvidence) -> NetworkEvidence:

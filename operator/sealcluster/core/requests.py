@@ -13,6 +13,7 @@ from itertools import count
 from sealcluster.api import (
     APPROVE_ANNOTATION,
     POWER_ANNOTATION,
+    REPAIR_ANNOTATION,
     RESTORE_ANNOTATION,
     ROTATE_AUTHORITIES_ANNOTATION,
     ROTATE_ENCRYPTION_KEY_ANNOTATION,
@@ -21,7 +22,14 @@ from sealcluster.api import (
 from sealcluster.core.digest import digest
 from sealcluster.core.state import Refusal, StateRecord
 
-REQUESTS = (RESTORE_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION, SNAPSHOT_ANNOTATION, POWER_ANNOTATION)
+REQUESTS = (
+    RESTORE_ANNOTATION,
+    ROTATE_AUTHORITIES_ANNOTATION,
+    ROTATE_ENCRYPTION_KEY_ANNOTATION,
+    SNAPSHOT_ANNOTATION,
+    POWER_ANNOTATION,
+    REPAIR_ANNOTATION,
+)
 
 ARMED_FOR = 600.0
 """Seconds for which a refused request waits for its obstacle to go: a host reboots, or an edit of the spec follows."""
@@ -37,6 +45,7 @@ def latest(state: StateRecord, annotation: str) -> str:
     values = {
         APPROVE_ANNOTATION: state.approval,
         POWER_ANNOTATION: state.power_request,
+        REPAIR_ANNOTATION: state.repair_request,
         RESTORE_ANNOTATION: state.restore.request,
         ROTATE_AUTHORITIES_ANNOTATION: state.rotation.request,
         ROTATE_ENCRYPTION_KEY_ANNOTATION: state.encryption.request,

@@ -8,6 +8,7 @@ from typing import Any
 
 from sealcluster.api import (
     POWER_ANNOTATION,
+    REPAIR_ANNOTATION,
     RESTORE_ANNOTATION,
     RETRY_ANNOTATION,
     TAKEN_BACK_ANNOTATION,
@@ -24,6 +25,7 @@ LOCAL_LOGIN = "cli"
 """Name of the Secret that the command line's login options fill."""
 OF_THE_OPERATOR = (
     POWER_ANNOTATION,
+    REPAIR_ANNOTATION,
     RESTORE_ANNOTATION,
     RETRY_ANNOTATION,
     TAKEN_BACK_ANNOTATION,

@@ -332,7 +332,7 @@ class Treatment(Record):
     boot_id: str = ""
     """The boot that this step ends; empty if it does not reboot."""
     cause: str = ""
-    """The part that had failed when the latest step began. It quotes no log, because the record has no secrets."""
+    """The part that had failed when the latest step began; empty once the host is well. It quotes no log, which might have secrets."""
     asked: bool = False
     """True from a person's request until the host is well, or no step is left."""
 
@@ -517,6 +517,11 @@ class StateRecord(Record):
         """A copy in which the host has this outage, or none."""
         others = _without(self.outages, name)
         return replace(self, outages=others | {name: outage} if outage is not None and name in self.inventory else others)
+
+    def is_treated(self, name: str) -> bool:
+        """True from the first step of the host's treatment, or from the request for it, until the host is well."""
+        treatment = self.treatments.get(name)
+        return treatment is not None and bool(treatment.cause or treatment.asked)
 
     def with_treatment(self, name: str, **changes: Any) -> StateRecord:
         """A copy in which the host's treatment has these values, unless the host has been removed meanwhile."""

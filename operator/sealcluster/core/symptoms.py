@@ -1,6 +1,7 @@
 """The tests that a joined host fails, from its own facts alone. Pure.
 
-No partition and no other host can cause such a failure, except that static pods need the other members of etcd.
+No partition and no other host can cause such a failure, except that static pods need the other members of etcd, and that
+the pod network needs its DaemonSet.
 """
 
 from __future__ import annotations
@@ -25,9 +26,13 @@ class Part(Enum):
     DISK = auto()
     CLOCK = auto()
     UNIT = auto()
+    RESOLVER = auto()
+    POD = auto()
     MANIFEST = auto()
     STATIC_POD = auto()
+    POD_NETWORK = auto()
     LEASE = auto()
+    ADMISSION = auto()
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +41,7 @@ class Symptom:
 
     part: Part
     subject: str
-    """The unit or the static pod; empty for the disk and the clock."""
+    """The unit or the static pod; empty for other parts."""
     text: str = field(compare=False)
     remedy: str = field(compare=False)
 
@@ -49,11 +54,19 @@ def symptoms(facts: HostFacts) -> Iterator[Symptom]:
     for unit in (RUNTIME, SHIM, KUBELET):
         if text := unit_failure(facts, unit):
             yield Symptom(Part.UNIT, unit, text, f"read its log on the host: journalctl -u {unit}")
+    if facts.missing_resolver:
+        text = f"the kubelet starts no pod without {facts.missing_resolver}, which is missing"
+        yield Symptom(Part.RESOLVER, "", text, "restore that file, or start the service that writes it")
+    if facts.pod_failure:
+        yield Symptom(Part.POD, RUNTIME, f"a pod cannot start: {facts.pod_failure}", f"read the log on the host: journalctl -u {RUNTIME}")
     for pod in STATIC_PODS:
         if f"{pod}.yaml" in facts.damaged_manifests:
             yield Symptom(Part.MANIFEST, pod, f"{MANIFESTS}/{pod}.yaml is damaged", "see the condition Drifted")
         elif crash := facts.pod_crashes.get(pod):
             yield Symptom(Part.STATIC_POD, pod, crash, f"read its log on the host: crictl logs $(crictl ps -a -q -l --name {pod})")
+    if facts.pod_network_failure:
+        remedy = "check /etc/cni/net.d on the host, and the log of the pod network's pod there"
+        yield Symptom(Part.POD_NETWORK, "", f"a pod gets no network: {facts.pod_network_failure}", remedy)
 
 
 def unit_failure(facts: HostFacts, unit: str) -> str:
@@ -63,7 +76,7 @@ def unit_failure(facts: HostFacts, unit: str) -> str:
         what = "does not stay up"
     elif state == "failed" or (state == "inactive" and unit != SHIM):  # an adopted cluster may do without the shim
         what = f"is {state}"
-    elif state == "active" and unit == RUNTIME and facts.runtime_silent:
+    elif state == "active" and unit in facts.silent_units:
         what = "runs but does not answer"
     elif state == "active" and unit in facts.unit_errors:
         what = "does not stay up"

@@ -14,6 +14,7 @@ from sealcluster.core.needs import USUAL, Needs, needs_of
 from sealcluster.core.network_facts import NetworkQuery
 from sealcluster.core.ports import FactsQuery
 from sealcluster.core.symptoms import STATIC_PODS
+from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
 from sealcluster.rules.encryption import foreign_key_file
@@ -22,6 +23,10 @@ from sealcluster.rules.preflight.network import checked_ports, join_ports, membe
 
 MAX_PROBED = 100
 """Largest number of joining hosts to which a control-plane host connects at each observation."""
+POD_TEST = 170.0
+"""Seconds after which a host's next observation starts a test pod."""
+POD_RETEST = 8.0
+"""The same for a host that has failed that test, or is being treated."""
 
 
 def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None) -> FactsQuery:
@@ -39,6 +44,7 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
         rootfs=paths.rootfs(known.desired.name) if in_inventory else "",
         registry=paths.registry_tree(known.desired.name) if in_inventory else "",
         static_pods=tuple(zip(STATIC_PODS, (2379, int(spec.endpoint.port), 10257, 10259), strict=True)) if has_etcd else (),
+        pod=_is_pod_test_due(known, host, has_network=network is not None),
         etcd=has_etcd,
         certificates=in_inventory and host.is_control_plane,
         probe=(*_control_plane_targets(known, host), *_joining_targets(known, host), *_endpoint_targets(known, host)),
@@ -50,6 +56,20 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
         ssh_address=host.spec is not None and host.spec.only_for_ssh,
         reboot=spec.rollout.reboot is Reboot.IF_REQUIRED,
     )
+
+
+def _is_pod_test_due(known: Knowledge, host: HostView, *, has_network: bool) -> bool:
+    """Return True if this observation is to start a test pod. `has_network`: the host's pod network should work by now."""
+    if host.entry is None or host.foreign or known.desired.deleting:
+        return False
+    seen = known.observations[host.name]
+    age = monotonic() - seen.pod_tested_at
+    has_failed = seen.facts is not None and bool(seen.facts.pod_failure or seen.facts.pod_network_failure)
+    if has_failed or known.state.is_treated(host.name):
+        return age >= POD_RETEST
+    node = known.cluster.nodes.get(host.name)
+    has_stopped_working = node is not None and not node.ready and not known.network.changing
+    return age >= POD_TEST and (has_network or has_stopped_working) and not host.activities
 
 
 def _key_files(known: Knowledge) -> tuple[str, ...]:

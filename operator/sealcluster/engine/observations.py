@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from sealcluster.core.facts import HostFacts, NodeFacts
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
@@ -73,22 +73,37 @@ class Observation:
     """When the host was first and last observed without a healthy etcd member; None if it has one or is unreachable."""
     symptoms: Mapping[Symptom, float] | None = None
     """When each symptom of the last observation was first seen. None before the first observation."""
+    steady_since: float = 0.0
+    """Since when every observation has found symptoms, or has found none."""
+    pod_tested_at: float = float("-inf")
 
     @property
     def lasting_symptoms(self) -> tuple[Symptom, ...]:
         """The symptoms that every observation has shown for `LASTING` seconds."""
         return tuple(symptom for symptom, since in (self.symptoms or {}).items() if self.facts_at - since >= LASTING)
 
-    def track_symptoms(self, now: float) -> None:
+    def track_symptoms(self, now: float, *, is_treated: bool = False) -> None:
         """Update `symptoms` from the facts that were observed at `now`.
 
         Those of the first observation count at once: a command may not look again, and a new operator must not call a sick host Ready.
+        So do those of a host that is being treated.
         """
-        found = symptoms(self.facts) if self.facts is not None and self._boot_and_join() is not None else ()
-        if self.symptoms is None:
+        found = tuple(symptoms(self.facts)) if self.facts is not None and self._boot_and_join() is not None else ()
+        if self.symptoms is None or self.facts is None or bool(found) != bool(self.symptoms):
+            self.steady_since = now
+        if self.symptoms is None or is_treated:
             self.symptoms = dict.fromkeys(found, float("-inf"))
         else:
             self.symptoms = {symptom: self.symptoms.get(symptom, now) for symptom in found}
+
+    def with_pod_test(self, facts: HostFacts, now: float, *, is_tested: bool) -> HostFacts:
+        """Return new facts with the result of the last test pod, if they have none of their own."""
+        former = self.facts
+        if is_tested:
+            self.pod_tested_at = now
+        if is_tested or former is None or not (former.pod_failure or former.pod_network_failure):
+            return facts
+        return replace(facts, pod_failure=former.pod_failure, pod_network_failure=former.pod_network_failure)
 
     def end_backoff(self) -> None:
         """Let the next observation try an unreachable host, unless that has failed this very moment."""

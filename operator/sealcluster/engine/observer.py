@@ -70,6 +70,8 @@ class Observer(Knowledge):
         for observation in self.observations.values():
             observation.retry_at = 0.0
             observation.failures = 0
+            if not keep_refusals:
+                observation.pod_tested_at = float("-inf")
 
     def _standing_refusals(self) -> dict[str, Failure]:
         """Return the failures of the hosts that have refused the settings which the spec still gives them."""
@@ -258,7 +260,8 @@ class Observer(Knowledge):
                 self.connections[name] = connection
                 began = monotonic()
                 probe = self.network.probe_for(name, began)
-                facts = await connection.facts(facts_query(self, name, probe.query if probe else None))
+                query = facts_query(self, name, probe.query if probe else None)
+                facts = await connection.facts(query)
         except SealError as error:
             if number >= observation.finished:
                 self._record_failure(name, observation, error, number, now)
@@ -273,7 +276,8 @@ class Observer(Knowledge):
             return  # an observation that began later was faster
         observation.finished = number
         self.network.saw_host(name, facts, probe, began)
-        self._record_facts(observation, facts, reach, now)
+        self._record_facts(observation, observation.with_pod_test(facts, now, is_tested=query.pod), reach, now)
+        observation.track_symptoms(now, is_treated=self.state.is_treated(name))
         check_host_certificates(self, name, observation)
         if facts.owner is not None and facts.owner.cluster_id == self.state.cluster_id:
             await self._catch_up(name, facts, observation.host_key)
@@ -289,7 +293,6 @@ class Observer(Knowledge):
         observation.failures = 0
         observation.retry_at = 0.0
         observation.track_pods(now)
-        observation.track_symptoms(now)
 
     async def _catch_up(self, name: str, facts: HostFacts, host_key: str) -> None:
         """Record what a host of ours shows and recovered records lack: its fencing number and its identity."""
@@ -308,9 +311,9 @@ class Observer(Knowledge):
             observation.unreachable_since = now
         terminal = isinstance(error, TerminalError)
         entry = self.state.inventory.get(name)
-        is_updating = entry is not None and entry.drained_for_update
+        may_reboot = (entry is not None and entry.drained_for_update) or self.state.is_treated(name)
         is_switched_on = was_powered_on(self.state, name) and not terminal
-        may_be_booting = is_switched_on or (is_updating and not terminal and now - observation.unreachable_since < BOOT_TIME)
+        may_be_booting = is_switched_on or (may_reboot and not terminal and now - observation.unreachable_since < BOOT_TIME)
         pause = delay(error.reason, observation.failures, terminal=terminal, jitter=self.ports.random())
         if may_be_booting:
             pause = min(pause, BOOT_POLL)

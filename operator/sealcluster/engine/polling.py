@@ -156,7 +156,9 @@ class Polling:
     def _hosts_to_probe(self, now: float) -> set[str]:
         """Return the hosts that are to probe the pod network now, or to repeat a failed test. Housekeeping does not postpone that."""
         changing = {action.host for action in self._scheduler.changing.values()}
-        suspects = {name for name, seen in self._observer.observations.items() if seen.symptoms and now - seen.observed_at >= RETEST}
+        known, state = self._observer.observations, self._observer.state
+        sick = (name for name, seen in known.items() if seen.symptoms or state.is_treated(name))
+        suspects = {name for name in sick if now - known[name].observed_at >= RETEST}
         return suspects.union(self._observer.network.hosts_to_observe(now)) - changing
 
     def _records_due(self, view: ClusterView) -> bool:

@@ -56,6 +56,7 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
         "WRITABLE": " ".join(sorted(needs.paths)),
         "WANT_ADDRESS": query.ssh_address,
         "WANT_ETCD": query.etcd,
+        "WANT_POD": query.pod,
         "WANT_CERTS": query.certificates,
         "WANT_PREFLIGHT": query.preflight,
         "WANT_REBOOT": query.reboot,
@@ -151,7 +152,10 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         hosts_overridden="hosts-overridden" in raw,
         units=linux.units(texts.get("units", ""), query.units),
         unit_errors={unit: _last_error(unit, lines(f"unit-log {unit}")) for unit in query.units if f"unit-log {unit}" in raw},
-        runtime_silent="runtime-silent" in raw,
+        silent_units=tuple(unit for unit in query.units if f"silent {unit}" in raw),
+        missing_resolver=word("missing-resolver"),
+        pod_failure=_refusal(texts.get("pod-failure", "")),
+        pod_network_failure=_refusal(texts.get("pod-network-failure", "")),
         unwritable=tuple(printable(line, MAX_WORD) for line in lines("unwritable")[:4]),
         registry_empty="registry-empty" in raw,
         pod_crashes=_crashes(query, lines),
@@ -177,6 +181,12 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
 def printable(value: str, limit: int) -> str:
     """The first `limit` characters with unprintable ones replaced by ``?``."""
     return "".join(c if c.isprintable() else "?" for c in value.strip()[:limit])
+
+
+def _refusal(answer: str) -> str:
+    """Return containerd's words without crictl's quoting, and without the IDs that differ with every test."""
+    words = answer.strip().removesuffix('"').replace('\\"', '"')
+    return printable(re.sub(r'^code = \w+ desc = | ?"?[0-9a-f]{64}"?', "", words), 2 * MAX_LINE)
 
 
 def _last_error(unit: str, log: list[str]) -> str:

@@ -96,9 +96,10 @@ class KubeClient:
         answer = await self._call("GET", resource, None, query={"limit": "1"}, answer_type=ONLY_METADATA)
         return int(answer["metadata"]["resourceVersion"])
 
-    async def create(self, resource: Resource, body: Object, namespace: str | None = None) -> Object:
+    async def create(self, resource: Resource, body: Object, namespace: str | None = None, *, dry_run: bool = False) -> Object:
         """Create an object. Raises Conflict (`exists`) if the name is taken."""
-        return await self._call("POST", resource, namespace, body=_typed(resource, body), query={"fieldManager": FIELD_MANAGER})
+        query = {"fieldManager": FIELD_MANAGER} | ({"dryRun": "All"} if dry_run else {})
+        return await self._call("POST", resource, namespace, body=_typed(resource, body), query=query)
 
     async def replace(self, resource: Resource, body: Object, namespace: str | None = None, *, dry_run: bool = False) -> Object:
         """Replace an object whose `resourceVersion` is in `body`. Raises Conflict if it is no longer current."""

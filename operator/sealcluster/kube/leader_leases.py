@@ -1,4 +1,4 @@
-"""Reads the Leases with which the schedulers and the controller managers of a cluster elect their leaders."""
+"""Finds out whether a control plane works: the leaders of its controllers renew their Leases, and it admits a pod."""
 
 from __future__ import annotations
 
@@ -7,9 +7,16 @@ from datetime import datetime
 from sealcluster.core.facts import LeaderLease
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Conflict, NotFound, Refused, Unavailable
-from sealcluster.kube.resources import LEASES
+from sealcluster.kube.resources import LEASES, PODS
 
 COMPONENTS = ("kube-controller-manager", "kube-scheduler")
+_RESTRICTED = {
+    "allowPrivilegeEscalation": False,
+    "capabilities": {"drop": ["ALL"]},
+    "runAsNonRoot": True,
+    "seccompProfile": {"type": "RuntimeDefault"},
+}
+"""With this security context, Pod Security lets a pod pass on to the validating webhooks."""
 
 
 async def leader_leases(client: KubeClient) -> dict[str, LeaderLease]:
@@ -33,4 +40,19 @@ async def lease_refusal(client: KubeClient, name: str) -> str:
         return error.message
     except Unavailable as error:  # a dead webhook causes the status 500
         return error.message if error.answered else ""
+    return ""
+
+
+async def pod_refusal(client: KubeClient) -> str:
+    """Create a pod as a dry run, and return the API server's error; empty if it admits the pod, or if a policy denies it."""
+    container = {"name": "test", "image": "pause", "securityContext": _RESTRICTED}
+    pod = {"metadata": {"name": "sealcluster-test"}, "spec": {"containers": [container]}}
+    try:
+        await client.create(PODS, pod, "default", dry_run=True)
+    except (Conflict, NotFound, Refused):  # admission has come to a decision, so it works
+        return ""
+    except Unavailable as error:
+        if not error.answered:
+            raise
+        return "" if "denied the request" in error.message else error.message
     return ""

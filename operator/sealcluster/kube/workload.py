@@ -31,7 +31,7 @@ from sealcluster.kube.deprecated_apis import requested_apis
 from sealcluster.kube.dns import DnsPlacement, move_pod
 from sealcluster.kube.drain import evict_round
 from sealcluster.kube.errors import Conflict, NotFound, Unavailable
-from sealcluster.kube.leader_leases import leader_leases, lease_refusal
+from sealcluster.kube.leader_leases import leader_leases, lease_refusal, pod_refusal
 from sealcluster.kube.lost_node import free_round, pods_on, remove_our_taint
 from sealcluster.kube.named_images import named_images
 from sealcluster.kube.network import first_pod_error, network_objects
@@ -46,6 +46,8 @@ from sealcluster.kube.transport import Transport
 PROBE_SECONDS = 3.0
 """Time limit for a readiness probe of an API server."""
 REQUEST_SECONDS = 15.0
+ADMISSION_SECONDS = 36.0
+"""An API server waits up to 30 seconds for a webhook, and gives a write up after 34."""
 PATCH_ATTEMPTS = 4
 """Maximum attempts to patch a Node, because the kubelet and controllers write and taint it too."""
 
@@ -124,6 +126,10 @@ class KubeWorkload:
     async def lease_refusal(self, name: str) -> str:
         """Return why the API server refuses a write of this Lease; empty if it does not."""
         return await self._call(lambda client: lease_refusal(client, name))
+
+    async def pod_refusal(self) -> str:
+        """Return the error with which the API server fails to admit a new pod; empty if it does not."""
+        return await self._call(pod_refusal, attempts=1, seconds=ADMISSION_SECONDS)
 
     async def kubeadm_version(self) -> str:
         """`kubernetesVersion` in the ConfigMap kubeadm-config; empty if it names none."""
@@ -356,10 +362,11 @@ class KubeWorkload:
             ready_control_plane=ready - {""},
             address_serves="" in ready,
             dns_ready=dns_ready(dns),
+            has_dns_deployment=bool(dns),
             crowded_dns=await pool.dns.crowded(client, dns) if len(nodes) > 1 else None,
         )
 
-    async def _call(self, work: Callable[[KubeClient], Awaitable[T]]) -> T:
+    async def _call(self, work: Callable[[KubeClient], Awaitable[T]], *, attempts: int = 2, seconds: float = REQUEST_SECONDS) -> T:
         """Send the request to the first control-plane host that answers. Hosts that answered last time come first."""
         if not self._endpoints:
             raise TransientError("using the cluster's API: no control-plane host is known", reason=Reason.ENDPOINT_UNREACHABLE)
@@ -368,9 +375,8 @@ class KubeWorkload:
         errors: dict[str, Unavailable] = {}
         for endpoint in sorted(self._endpoints, key=lambda e: e.host not in pool.healthy):
             try:
-                answer = await self._read(
-                    work, KubeClient(transport, server=_url(endpoint), timeout=REQUEST_SECONDS, attempts=2, retry_timeout=REQUEST_SECONDS)
-                )
+                client = KubeClient(transport, server=_url(endpoint), timeout=seconds, attempts=attempts, retry_timeout=seconds)
+                answer = await self._read(work, client)
                 pool.healthy |= {endpoint.host}
                 return answer
             except Unavailable as error:

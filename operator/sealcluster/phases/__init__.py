@@ -40,6 +40,7 @@ from sealcluster.phases.pull_container_images import PullContainerImages
 from sealcluster.phases.pull_images import PullClusterImages
 from sealcluster.phases.registries import Registries
 from sealcluster.phases.remove_hosts import RemoveHosts
+from sealcluster.phases.repair_hosts import RepairHosts
 from sealcluster.phases.replace_authorities import ReplaceAuthorities
 from sealcluster.phases.replace_encryption_key import ReplaceEncryptionKey
 from sealcluster.phases.rollout import Rollout
@@ -68,6 +69,7 @@ PHASES: tuple[Phase, ...] = (
     LoadBalancer(),
     ControlPlaneAddress(),
     DriftRepair(),
+    RepairHosts(),
     EtcdSpace(),
     CheckBmcs(),
     PowerControl(),

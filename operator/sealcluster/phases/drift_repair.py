@@ -8,6 +8,7 @@ The phases for /etc/hosts, load balancers and certificates repair those by thems
 """
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import chain
 
 from sealcluster.api.conditions import ConditionType, Reason
@@ -15,12 +16,13 @@ from sealcluster.core import paths
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
-from sealcluster.core.ops import Job, KeepManifests, PutFiles, RepairKernel, RestoreImageFiles, RestoreManifests, StartUnits
+from sealcluster.core.ops import CreateAddon, Job, KeepManifests, PutFiles, RepairKernel, RestoreImageFiles, RestoreManifests, StartUnits
 from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST, MANIFESTS
 from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.render.kubeadm.documents import render_init
 from sealcluster.rules import waits
 from sealcluster.rules.drift_repair import (
     CONTROL_PLANE_MANIFESTS,
@@ -29,6 +31,7 @@ from sealcluster.rules.drift_repair import (
     PORTS,
     REWRITE_JOB,
     changed_files,
+    deleted_addons,
     drift,
     missing_manifests,
     missing_or_damaged,
@@ -37,6 +40,7 @@ from sealcluster.rules.drift_repair import (
 )
 from sealcluster.rules.etcd.restore import left_stopped
 from sealcluster.rules.image_drift import FILES_JOB, KERNEL_JOB, describe_unwatched, image_drift
+from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
 from sealcluster.rules.rootfs_files import files_digest
 
 START = ActionType("start-units", "start units", Stops.NOTHING)
@@ -45,6 +49,9 @@ KEEP = ActionType("keep-manifests", "copy edited static pods", Stops.NOTHING)
 REWRITE = ActionType("rewrite-files", "rewrite files", Stops.NOTHING)
 REINSTALL = ActionType(FILES_JOB, "restore files of the image", Stops.NOTHING)
 KERNEL = ActionType(KERNEL_JOB, "restore kernel settings", Stops.NOTHING)
+CREATE = ActionType("create-addon", "restore {subject}", Stops.NOTHING)
+CREATION_PAUSE = 120.0
+"""Seconds in which the pods of CoreDNS or kube-proxy start and are observed, before their objects are created again."""
 
 
 class DriftRepair(Phase):
@@ -61,13 +68,24 @@ class DriftRepair(Phase):
         reachable = (host for host in view.desired if view.joined(host) and host.facts is not None)
         hosts = [host for host in reachable if host.name not in view.updates.updating]
         without_etcd = tuple(host.name for host in hosts if ETCD_MANIFEST in missing_manifests(view, host))
-        actions: list[Action] = []
+        actions = list(self._creations(view))
         problems: list[Problem] = []
         for host in hosts:
             actions += self._repairs(view, host, without_etcd)
             problems += self._unrestorable_manifests(view, host)
-        under_repair = {action.host for action in actions}
+        under_repair = {action.host for action in actions if action.type is not CREATE}
         return PhasePlan(tuple(actions), tuple(problems), done=len(hosts) - len(under_repair), total=len(hosts))
+
+    def _creations(self, view: ClusterView) -> Iterator[Action]:
+        """Yield the actions that bring CoreDNS and kube-proxy back."""
+        host = view.leader
+        if host is None or host.facts is None:
+            return
+        for addon in deleted_addons(view):
+            last = host.facts.journal.get(f"create-{addon}")
+            is_recent = last is not None and last.state == "done" and abs(view.clock_of(host) - last.time) < CREATION_PAUSE
+            wait = waits.for_time(f"{addon} to start") if is_recent else None
+            yield Action(self.name, CREATE, host.name, subject=addon, why="it was deleted", waiting_for=wait)
 
     def _repairs(self, view: ClusterView, host: HostView, without_etcd: tuple[str, ...]) -> Iterator[Action]:
         """Yield the repairs of one host. `without_etcd` names the hosts on which etcd's manifest is missing."""
@@ -141,6 +159,9 @@ class DriftRepair(Phase):
             found = image_drift(view, host)
             op = RepairKernel(tuple(found.modules), found.settings, found.changes_whole_kernel)
             job = Job(KERNEL_JOB, found.kernel_digest, op, timeout=60)
+        elif action.type is CREATE:
+            config = render_init(replace(cluster_inputs(view), kubernetes_version=view.running_version), node_inputs(view, host))
+            job = Job(f"create-{action.subject}", digest(config), CreateAddon(action.subject, config.encode()), timeout=120)
         elif action.type is KEEP:
             edits = working_edits(view, host)
             job = Job("keep-manifests", digest(*chain.from_iterable(edits)), KeepManifests(edits), timeout=60)

@@ -13,18 +13,18 @@ from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
-from sealcluster.core.authorities import certificates, in_use, rotating
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import ServingRequest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.renewal import wrong_clock
+from sealcluster.core.symptoms import KUBELET
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.steps.kubelet_certificates import renew_kubelet
+from sealcluster.phases.steps.kubelet_certificates import renew_kubelet, trusted_ca
 from sealcluster.rules import waits
-from sealcluster.rules.certificates import KUBELET_TRUST_JOB, kubelet_expired, kubelet_fell_back, successor_digest
+from sealcluster.rules.certificates import kubelet_expired, kubelet_fell_back
 
 APPROVE = ActionType("approve", "approve the kubelet's serving certificate", Stops.NOTHING)
 REPLACE = ActionType("replace", "replace the kubelet's certificates", Stops.NOTHING, permit=UPKEEP.also_during(Activity.RESTORE))
@@ -103,7 +103,7 @@ class KubeletCertificates(Phase):
         host = view.hosts[action.host]
         if action.type is REPLACE:
             identity = digest(REPLACE_JOB, str(host.kubelet_expiry))
-            await renew_kubelet(context, view, host, step=REPLACE_JOB, identity=identity, ca=_trusted_ca(view, host))
+            await renew_kubelet(context, view, host, step=REPLACE_JOB, identity=identity, ca=trusted_ca(view, host))
         else:
             await self._approve(context, view, host)
 
@@ -133,23 +133,14 @@ def _why_replace(view: ClusterView, host: HostView) -> str | None:
         return "they have expired"
     if kubelet_fell_back(view, host):
         return "the old CA signed them"
+    has_failed = any(symptom.subject == KUBELET for symptom in host.symptoms)
+    if has_failed and host.kubelet_expiry is None and not host.foreign and not host.node_missing:
+        return "its client certificate is missing or damaged"
     if host.facts is None or REPLACE_JOB not in host.facts.journal:
         return None
     if view.joined(host) and not host.done(REPLACE_JOB):
         return "their installation was interrupted"
     return None
-
-
-def _trusted_ca(view: ClusterView, host: HostView) -> str:
-    """Return the certificate of the CA that the kubelet trusts now.
-
-    During a rotation, one kubelet after another changes to the new CA.
-    """
-    pki = view.pki
-    assert pki is not None
-    if rotating(pki) and host.done(KUBELET_TRUST_JOB, successor_digest(pki)):
-        return certificates(pki.ca)[1]
-    return in_use(pki.ca)[0]
 
 
 def _can_decide(view: ClusterView, host: HostView, request: ServingRequest) -> bool:

@@ -1,6 +1,6 @@
 """Find the first cause of what does not work. Pure.
 
-A diagnosis changes conditions and messages only. No action waits for one, so it cannot hold back what would fix it.
+No action waits for a diagnosis, so it cannot hold back what would fix it. `rules.treatment` decides the repairs.
 """
 
 from collections.abc import Iterator
@@ -38,14 +38,14 @@ def diagnoses(view: ClusterView) -> tuple[Diagnosis, ...]:
     of_control_plane = [found for host in view.control_plane if (found := _diagnose(view, host, true_time))]
     of_workers = [found for host in view.workers if (found := _diagnose(view, host, true_time))]
     of_control_plane.sort(key=lambda found: (found.symptom.part.value, found.symptom.subject))  # the others may need that host's etcd
-    return (*of_control_plane, *_without_leader(view), *of_workers)
+    return (*of_control_plane, *_of_whole_cluster(view), *of_workers)
 
 
 def _diagnose(view: ClusterView, host: HostView, true_time: float) -> Diagnosis | None:
     """Return the first cause on a host. A host that is busy, or that does not answer, is not judged."""
     if host.facts is None or host.activities:
         return None
-    found = list(host.symptoms)
+    found = own_symptoms(view, host)
     offset = view.clock_of(host) - true_time
     if abs(offset) > WRONG_CLOCK:
         found.append(Symptom(Part.CLOCK, "", f"its clock is {_describe(offset)}", _SET_CLOCK))
@@ -54,12 +54,21 @@ def _diagnose(view: ClusterView, host: HostView, true_time: float) -> Diagnosis 
     return Diagnosis(host.name, min(found, key=lambda symptom: symptom.part.value))
 
 
-def _without_leader(view: ClusterView) -> Iterator[Diagnosis]:
-    """Yield a diagnosis for each component of which no instance works."""
+def own_symptoms(view: ClusterView, host: HostView) -> list[Symptom]:
+    """Return the host's symptoms, without a missing pod network for which the API or the network's DaemonSet is to blame."""
+    lacks_agent = not view.cluster.reachable or host.name in view.network.without_agent
+    return [symptom for symptom in host.symptoms if symptom.part is not Part.POD_NETWORK or not lacks_agent]
+
+
+def _of_whole_cluster(view: ClusterView) -> Iterator[Diagnosis]:
+    """Yield a diagnosis for each component of which no instance works, and for an API that admits no pod."""
     for name, refusal in view.cluster.stale_leases.items():
         text = f"no {name} renews its Lease: {refusal}" if refusal else f"no {name} renews its Lease"
         remedy = "fix or delete what refuses the write" if refusal else f"read the log of {name} on the control-plane hosts"
         yield Diagnosis("", Symptom(Part.LEASE, name, text, remedy))
+    if view.cluster.pod_refusal:
+        text = f"the API server admits no pod: {view.cluster.pod_refusal}"
+        yield Diagnosis("", Symptom(Part.ADMISSION, "", text, "fix or delete what refuses the write"))
 
 
 def _true_time(view: ClusterView) -> float:

@@ -317,7 +317,7 @@ def _takes_the_turn(view: ClusterView, action: Action) -> bool:
 
 def is_stopping(view: ClusterView, host: HostView) -> bool:
     """Return whether a job of ours stops the host's control plane, or has ended and left the host to reboot."""
-    if running_job(host, *_STOPPING_JOBS):
+    if running_job(host, *_STOPPING_JOBS) or host.treatment.boot_id:
         return True
     if Activity.OUTAGE in host.activities and host.facts is not None:
         return True  # these facts may be older than the cut of its power

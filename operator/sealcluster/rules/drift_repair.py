@@ -6,6 +6,7 @@ from typing import NamedTuple
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
+from sealcluster.core.objects import field_at
 from sealcluster.core.ops import File
 from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST
 from sealcluster.core.permits import UPKEEP
@@ -28,6 +29,8 @@ COPIES = "/var/lib/sealcluster/manifests"
 """The directory on a host with the copies of its static pods."""
 PORTS = {"kube-controller-manager.yaml": 10257, "kube-scheduler.yaml": 10259}
 """Ports at which these static pods listen while they run."""
+PROXY_PORT = 10256
+"""The health port of kube-proxy, also if it runs as a static pod or a unit."""
 CONTROL_PLANE_MANIFESTS = (ETCD_MANIFEST, API_SERVER_MANIFEST, *PORTS)
 """File names of the manifests of the control plane's static pods."""
 GRACE_SECONDS = 300.0
@@ -50,7 +53,7 @@ class Drift(NamedTuple):
 
 def drift(view: ClusterView) -> tuple[Drift, ...]:
     """Return the drift of all hosts, without the missing manifests that a problem names."""
-    found: list[Drift] = []
+    found = [Drift("kube-system", f"{addon} was deleted") for addon in deleted_addons(view)]
     for host in view.desired:
         if host.facts is None or not view.joined(host):
             continue
@@ -60,6 +63,18 @@ def drift(view: ClusterView) -> tuple[Drift, ...]:
     if view.adopted:  # nothing is repaired there
         return tuple(each._replace(outcome=KEPT) for each in found)
     return tuple(found)
+
+
+def deleted_addons(view: ClusterView) -> list[str]:
+    """Return those of kubeadm's add-ons that the spec wants, that are gone, and that nothing has replaced."""
+    gone = {}
+    if view.network.lacks_proxy and not any(host.facts and PROXY_PORT in host.facts.listening for host in view.desired):
+        gone["kube-proxy"] = "proxy"
+    if view.network.lacks_dns and not view.cluster.has_dns_deployment:
+        gone["coredns"] = "dns"
+    skipped = set(map(str, view.spec.kubeadm.init.get("skipPhases") or ()))
+    enabled = (addon for addon, section in gone.items() if not field_at(view.spec.kubeadm.cluster, section, "disabled"))
+    return [addon for addon in enabled if skipped.isdisjoint(("addon", f"addon/{addon}"))]
 
 
 def _drift_of_host(view: ClusterView, host: HostView) -> Iterator[Drift]:

@@ -38,6 +38,11 @@ def with_causes(view: ClusterView, found: Sequence[Diagnosis], details: Mapping[
     return changed
 
 
+def after_cause(found: Sequence[Diagnosis], text: str) -> str:
+    """Return the text about the work that goes on, with the first cause in front unless it begins with one."""
+    return text if not found or text.startswith(tuple(map(str, found))) else f"{found[0]}; {text}"
+
+
 def explained_wait(view: ClusterView, found: Sequence[Diagnosis], action: Action, text: str) -> str:
     """Return the text about a waiting action with its cause in front. A wait for a worker would only mislead while the API is down."""
     cause = _cause_of_wait(view, found, action)

@@ -32,7 +32,7 @@ from sealcluster.rules.etcd.health import NOSPACE, alarms, member_differences, s
 from sealcluster.rules.names import PULL_IMAGES
 from sealcluster.rules.power.messages import explained_error
 from sealcluster.status.add_ons import add_on_statuses, network_add_on_starts
-from sealcluster.status.causes import explained_timeout, explained_wait, with_causes
+from sealcluster.status.causes import after_cause, explained_timeout, explained_wait, with_causes
 from sealcluster.status.conditions import HEALTH, Assessment, Cause, first_failing, summarize
 from sealcluster.status.remedies import acceptable
 
@@ -264,14 +264,14 @@ def _working(
     stuck = {p.host for p in problems if p.terminal}
     transient = [p for p in problems if _passes(view, p, stuck)]
     if running:
-        return Cause(_kind_of_work(view), _running_text(running, step, transient))
+        return Cause(_kind_of_work(view), after_cause(causes, _running_text(running, step, transient)))
     if transient:
-        return Cause(Reason.PROGRESSING_WITH_RETRY, transient[0].message + _attempts_text(view))
+        return Cause(Reason.PROGRESSING_WITH_RETRY, after_cause(causes, transient[0].message + _attempts_text(view)))
     if any(p.cluster and p.terminal and not _holds_only_some(view, p) for p in problems):
         return None
     if not standstill and (first := _next_action(view, plans, stuck)) is not None:
         doing = f"waiting for {first.waiting_for}" if first.waiting_for else first.title
-        return Cause(_kind_of_work(view), explained_wait(view, causes, first, f"{step or first.title}: {doing}"))
+        return Cause(_kind_of_work(view), after_cause(causes, explained_wait(view, causes, first, f"{step or first.title}: {doing}")))
     if not waiting_for:
         return None
     return Cause(_kind_of_work(view), str(causes[0]) if causes else f"waiting for {waiting_for}")

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from sealcluster.api import (
     POWER_ANNOTATION,
+    REPAIR_ANNOTATION,
     RESTORE_ANNOTATION,
     ROTATE_AUTHORITIES_ANNOTATION,
     ROTATE_ENCRYPTION_KEY_ANNOTATION,
@@ -38,6 +39,8 @@ def _entries(view: ClusterView, annotation: str, before: Sequence[RequestStatus]
     began, refusal = latest(view.state, annotation), refusal_of(view.state, view.annotations, annotation)
     if began and (refusal is None or refusal.value != began):
         entry = _entry(annotation, began, _state(view, annotation))
+        if annotation == REPAIR_ANNOTATION and (done := _entry(annotation, began, RequestState.DONE)) in before:
+            entry = done  # a later repair of that host is not this request's
         if entry.state is RequestState.DONE and entry not in before and (names := _unobserved(view, annotation)):
             entry = _entry(annotation, began, RequestState.RUNNING, f"its result cannot be observed on {names}")
         yield entry
@@ -67,6 +70,8 @@ def _state(view: ClusterView, annotation: str) -> RequestState:
         running = record.rotation.running or (view.pki is not None and rotating(view.pki)) or bool(hosts_with_old_authorities(view))
     elif annotation == ROTATE_ENCRYPTION_KEY_ANNOTATION:
         running = bool(record.encryption.key)
+    elif annotation == REPAIR_ANNOTATION:
+        running = record.is_treated(record.repair_request.partition("@")[0].strip())
     elif annotation == POWER_ANNOTATION:
         running = any(outage.request == record.power_request and outage.step != Step.OFF for outage in record.outages.values())
     else:

@@ -50,6 +50,10 @@ def kill_webhook(sim, on):
     sim.kube.dead_webhook = "check.policy.example" if on else ""
 
 
+def refuse_pods(sim, on):
+    sim.kube.pod_refusal = 'failed calling webhook "inject.mesh.example"' if on else ""
+
+
 def hang_pod(sim, manifest):
     answers = sim.model.pods.answers
     sim.model.pods.answers = lambda machine, name, now: name != manifest and answers(machine, name, now)
@@ -62,6 +66,7 @@ FAULTS = {
     protect_disk_under_kubelet: "w1: the disk is not writable at /var/lib/kubelet",
     turn_clock_back: "w1: its clock is about 2920 days behind",
     crash_controllers: "m1: kube-controller-manager keeps crashing (exit code 1): unable to load the client CA",
+    refuse_pods: 'the API server admits no pod: failed calling webhook "inject.mesh.example"',
     kill_webhook: 'no kube-controller-manager renews its Lease: Internal error occurred: failed calling webhook "check.policy.example"',
 }
 
@@ -175,7 +180,7 @@ def test_a_runtime_that_is_busy_for_a_moment_causes_no_alarm():
             await asyncio.sleep(25)
             hang_runtime(sim, False)
             await asyncio.sleep(45)
-        assert any(report.view.hosts["w1"].facts.runtime_silent for report in reports)
+        assert any(report.view.hosts["w1"].facts.silent_units for report in reports)
         assert all(report.ready for report in reports)
 
     simulate(cluster("m1", "w1"), scenario)

@@ -175,6 +175,10 @@ def test_an_idle_cluster_reads_neither_volumes_nor_gates(monkeypatch, gates):
         calls["leases"] += 1
         return await leader_leases(workload)
 
+    async def counted_dry_run(_workload):
+        calls["dry runs"] += 1
+        return ""
+
     async def counted(workload):
         calls["requests"] += 1
         await latency(workload)
@@ -185,7 +189,9 @@ def test_an_idle_cluster_reads_neither_volumes_nor_gates(monkeypatch, gates):
         await asyncio.sleep(10 * MINUTE)
         monkeypatch.setattr(ModelWorkload, "_latency", counted)
         monkeypatch.setattr(ModelWorkload, "leader_leases", counted_leases)
+        monkeypatch.setattr(ModelWorkload, "pod_refusal", counted_dry_run)
         await asyncio.sleep(30 * MINUTE)
+        assert 0 < calls["dry runs"] <= 30  # one a minute shows that the API server admits pods
         assert 0 < calls["leases"] <= 40  # one reading in 45 seconds shows that scheduler and controller manager work
         assert 0 < calls["requests"] - calls["leases"] <= IDLE_CALLS
 

@@ -100,6 +100,7 @@ OPERATIONS: dict[str, Operation] = {
     "power-return": Operation(faults.power_returns, after=("power-loss",), weight=0.5),
     "lost-host": Operation(faults.lose_host, hosts=2),
     "lost-workloads": Operation(faults.lose_workloads, _WITH_IMAGES, hosts=2, weight=0.5),
+    "sick-host": Operation(faults.sicken_host),
     "cut-link": Operation(faults.cut_link),
     "jump-host-down": Operation(faults.stop_jump_host, after=("jump-host",), weight=0.5),
     "full-etcd": Operation(faults.fill_etcd),

@@ -287,7 +287,7 @@ class ControlPlanes:
 
     def kubelet_reports(self, machine: Machine, kube: ModelKube, now: float) -> bool:
         """True if the kubelet on this machine runs and reaches the API of this cluster."""
-        if not (machine.powered and machine.units.active("kubelet") and machine.units.active("containerd")):
+        if not (machine.powered and machine.units.answers("kubelet") and machine.units.answers("containerd")):
             return False
         expiry.rotate_kubelet_certificate(machine, self.network.named.values(), now)
         if expiry.ends(machine, KUBELET_CERTIFICATE) <= now:

@@ -241,7 +241,13 @@ async def _reboot_later(run: Execution, boot_id: str) -> None:
     if run.machine.boot_id != boot_id or not run.machine.powered or run.machine.installing:
         return
     others = [n for n in kube.nodes.values() if n.name != run.machine.name and n.ready and not n.unschedulable] if kube else []
-    if kube and not kube.nodes[run.machine.name].unschedulable and any(CONTROL_PLANE_TAINT not in n.taints for n in others):
+    is_repair = run.job.step == "repair-reboot" and bool(run.machine.units.cures)
+    if (
+        kube
+        and not is_repair
+        and not kube.nodes[run.machine.name].unschedulable
+        and any(CONTROL_PLANE_TAINT not in n.taints for n in others)
+    ):
         run.model.violate(f"{run.machine.name}: rebooted under its pods")
     run.model.reboot(run.machine)
 

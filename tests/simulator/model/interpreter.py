@@ -16,6 +16,7 @@ from simulator.model import (  # noqa: F401 - they fill MODELS
     image_content,
     kubeadm,
     safeguard_ops,
+    sickness,
 )
 from simulator.model.execution import MODELS, Execution, Failed
 from simulator.model.files import DiskFull

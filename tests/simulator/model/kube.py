@@ -124,6 +124,10 @@ class ModelKube:
     """Clusters that restores and rebuilds have replaced. Machines that still have their data go on with them."""
     leases: dict[str, float] = field(default_factory=dict)
     """When the Leases of scheduler and controller manager were last renewed, by the clocks of their holders."""
+    deleted_addons: set[str] = field(default_factory=set)
+    """A fault: ``coredns`` and ``kube-proxy``, if somebody has deleted their workloads. The rules of kube-proxy stay."""
+    pod_refusal: str = ""
+    """A fault: the error with which the API server answers every new pod."""
     dead_webhook: str = ""
     """A fault: the name of an admission webhook that gets the writes of Leases and does not answer."""
     _uids: int = 0

@@ -51,6 +51,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
     unmanaged = (path for path in (*query.files, *machine.files.below(API_SERVER_FILES)) if path not in machine.managed)
     files = machine.managed_files() | {path: ManagedFile("", machine.files.sha256(path)) for path in unmanaged}
     probed = _network_probe(model, machine, query.network)
+    refusals = _refusals(model, machine) if query.pod and machine.units.answers("containerd") else {}
     return HostFacts(
         machine_id=machine.machine_id,
         hostname=machine.hostname,
@@ -114,7 +115,9 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         hosts_overridden=etc_hosts.overridden(machine.hosts_text),
         units={name: machine.units.table[name].state for name in query.units if name in machine.units.table},
         unit_errors={name: unit.error for name, unit in machine.units.table.items() if unit.state in ("activating", "failed")},
-        runtime_silent=_runtime_hangs(machine),
+        silent_units=tuple(name for name, unit in machine.units.table.items() if unit.hangs and unit.state == "active"),
+        pod_failure=refusals.get("pod", ""),
+        pod_network_failure=refusals.get("network") or refusals.get("pod", ""),
         unwritable=tuple(path for path in DATA_DIRECTORIES if path in hardware.read_only),
         registry_empty=bool(query.registry) and _lacks_images(machine, query.registry),
         pod_crashes=_pod_crashes(model, machine, query),
@@ -133,6 +136,14 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         etcd=_etcd(model, machine, now) if query.etcd else None,
         snapshots=machine.snapshots,
     )
+
+
+def _refusals(model: Model, machine: Machine) -> dict[str, str]:
+    """What containerd answers to a test pod. Flannel's plugin needs a file that its agent writes after each boot."""
+    agent = model.control_planes.pod_network.agents.get(machine.name)
+    if agent is not None and agent.life[1] == machine.era and agent.life[0] != machine.boots:
+        return {**machine.units.refusals, "network": "open /run/flannel/subnet.env: no such file or directory"}
+    return machine.units.refusals
 
 
 def _runtime_hangs(machine: Machine) -> bool:

@@ -105,7 +105,7 @@ class PodNetwork:
     def dns_nodes(self, kube: ModelKube) -> list[ModelNode]:
         """Return the Nodes with a ready pod of cluster DNS."""
         found = []
-        for node in kube.nodes.values():
+        for node in kube.nodes.values() if "coredns" not in kube.deleted_addons else ():
             if node.ready and not node.unschedulable and node.pod_subnet:
                 found.append(node)
             if len(found) == 2:
@@ -122,7 +122,8 @@ class PodNetwork:
             if has_agents and (line := self.crashing_agents.get(node.machine)):
                 pods.append(UnreadyPod(FLANNEL, f"kube-flannel-ds-{node.name}", node.name, f"keeps crashing (exit code 1): {line}"))
         return NetworkObjects(
-            daemon_sets=frozenset({KUBE_PROXY, FLANNEL} if has_agents else {KUBE_PROXY}),
+            daemon_sets=frozenset({KUBE_PROXY, FLANNEL} if has_agents else {KUBE_PROXY})
+            - {f"kube-system/{name}" for name in kube.deleted_addons},
             unready_pods=tuple(pods),
             backend="vxlan" if has_agents else "",
             dns_address=DNS_ADDRESS,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import dataclass, field
 
 
@@ -28,6 +29,34 @@ class Units:
     """All services by name."""
 
     table: dict[str, Unit] = field(default_factory=dict)
+    refusals: dict[str, str] = field(default_factory=dict)
+    """Faults: containerd's words for every new ``pod``, or for its ``network``."""
+    cures: dict[str, str] = field(default_factory=dict)
+    """By unit or kind of refusal: the step of a repair that ends its fault."""
+
+    def sicken(self, part: str, words: str, cure: str, now: float) -> None:
+        """Begin a fault that lasts until this step. A unit without words hangs."""
+        self.cures[part] = cure
+        if part not in self.table:
+            self.refusals[part] = words
+        elif words:
+            self.crash(part, words, now)
+        else:
+            self.table[part].hangs = True
+
+    def cure(self, step: str, now: float, parts: Collection[str] | None = None) -> None:
+        """End the faults that this step ends, in these parts or in all."""
+        for part in [part for part, cure in self.cures.items() if cure == step and (parts is None or part in parts)]:
+            del self.cures[part]
+            self.refusals.pop(part, None)
+            if (unit := self.table.get(part)) is not None:
+                unit.hangs, unit.error = False, ""
+                if unit.state == "activating":
+                    unit.run(now)
+
+    def answers(self, name: str) -> bool:
+        """True if the service runs and does not hang."""
+        return self.active(name) and not self.table[name].hangs
 
     def install(self, name: str) -> None:
         """Create a unit file, unless it exists."""
@@ -57,6 +86,9 @@ class Units:
     def remove(self, name: str) -> None:
         """Stop a service and remove its unit file."""
         self.table.pop(name, None)
+        for part in (name, *self.refusals):
+            self.cures.pop(part, None)
+        self.refusals.clear()
 
     def active(self, name: str) -> bool:
         """True if the service runs."""
@@ -75,6 +107,8 @@ class Units:
 
     def booted(self, now: float) -> None:
         """Start all enabled services."""
+        self.cure("reboot", now)
+        self.cure("restart", now, [name for name, unit in self.table.items() if unit.hangs])
         for unit in self.table.values():
             if unit.enabled:
                 unit.run(now)

@@ -65,7 +65,8 @@ class ModelWorkload:
             nodes=nodes,
             ready_control_plane=frozenset(ready) - {""},
             address_serves="" in ready,
-            dns_ready=dns,
+            dns_ready=dns or "coredns" in kube.deleted_addons,
+            has_dns_deployment="coredns" not in kube.deleted_addons,
         )
 
     def _ready(self, kube: ModelKube | None) -> list[str]:
@@ -114,6 +115,10 @@ class ModelWorkload:
         if kube.dead_webhook:
             return f'Internal error occurred: failed calling webhook "{kube.dead_webhook}": connection refused'
         return ""
+
+    async def pod_refusal(self) -> str:
+        """What a dry run of a new pod answers."""
+        return (await self._kube("creating a pod")).pod_refusal
 
     async def kubeadm_version(self) -> str:
         """The version in kubeadm's stored configuration."""

@@ -200,6 +200,12 @@ OPERATION: Mapping[Reason, Entry] = {
         "A host fails a test although its Node is Ready: its disk is not writable, its clock is wrong, or a service or static pod does not work.",
         "Fix what the message names first. The host is tested again within a minute.",
     ),
+    Reason.HOST_NEEDS_REPAIR: for_host(
+        C.WORKERS_READY,
+        TERMINAL,
+        "A host answers over SSH but cannot start pods, and no repair is left that SealCluster may try. The message says why.",
+        "Fix what the message names first, or replace the host. It is tested again within a minute.",
+    ),
     Reason.NODE_PRESSURE: for_cluster(
         C.WORKERS_READY,
         DEGRADED,

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import field
 
 from sealcluster.core.image_content import CNI_PLUGINS, DriftedFile
+from sealcluster.core.kubeconfigs import one_line
 from sealcluster.core.ops.declaration import Op, operation, secret_values
 from sealcluster.core.ops.inputs import Exports, File, Inputs, Program, Value, checked_path, word, words
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
@@ -217,6 +218,36 @@ class Reboot(Op):
 
     boot_id: str
     """As observed."""
+
+
+@operation(script="op_heal_host", repeatable=True, secrets={}, unit="")
+class HealHost(Op):
+    """Restore the damaged files of runtime and kubelet, and restart these units. Running pods go on."""
+
+    root: str
+    node: str
+    units: tuple[str, ...]
+    network: bool
+    """Also free leaked pod addresses or, if there are none, restart the pod network's pod."""
+    ca: str
+    server: str
+    """Certificate (PEM) and URL for the kubelet's kubeconfig."""
+    other_server: str
+    """URL of an API server that works without this kubelet."""
+    patches: str
+
+    def inputs(self) -> Inputs:
+        of_kubelet = {"node": self.node, "server": self.server, "other_server": self.other_server, "patches": self.patches}
+        return Inputs({"root": self.root, "units": words(self.units), "network": self.network, **of_kubelet}).put(
+            "in/ca", one_line(self.ca)
+        )
+
+
+@operation(script="op_rebuild_runtime", repeatable=False, secrets={}, unit="")
+class RebuildRuntime(Op):
+    """Delete containerd's state and the kubelet's checkpoints, and reboot. Does nothing if the host has booted since it was observed."""
+
+    boot_id: str
 
 
 @operation(script="op_clean_host", repeatable=False, secrets={"env": secret_values}, unit="")

@@ -148,6 +148,17 @@ class KubeadmConfigure(Op):
         return self.kubelet.put_into(inputs).put("in/config", self.config).put("in/trial", self.trial).put_files(self.files)
 
 
+@operation(script="op_create_addon", repeatable=True, secrets={"config": tokens_in}, unit="")
+class CreateAddon(Op):
+    """Create the missing objects of ``coredns`` or ``kube-proxy``."""
+
+    addon: str
+    config: bytes = field(repr=False)
+
+    def inputs(self) -> Inputs:
+        return Inputs({"addon": self.addon}).put("in/config", self.config)
+
+
 @operation(script="op_kubeadm_reset", repeatable=False, secrets={}, unit="")
 class KubeadmReset(Op):
     """Undo ``kubeadm init`` or ``kubeadm join``: run ``kubeadm reset -f``, then remove manifests, PKI, kubeconfigs and etcd data."""

@@ -92,6 +92,8 @@ class FactsQuery:
     """The directory of the cluster registry's content, for `HostFacts.registry_empty`."""
     static_pods: tuple[tuple[str, int], ...] = ()
     """Name and port of the static pods to test. Manifest and container are examined only where nothing listens."""
+    pod: bool = False
+    """Start a sandbox and remove it again, for `HostFacts.pod_failure`."""
     etcd: bool = False
     """Ask the etcd member on this host. For control-plane hosts."""
     certificates: bool = False

@@ -58,6 +58,9 @@ class Workload(Protocol):
     async def lease_refusal(self, name: str) -> str:
         """The words with which the API server refuses a write of this Lease, such as a webhook's name. It changes nothing."""
 
+    async def pod_refusal(self) -> str:
+        """The error with which the API server fails to admit a new pod. It changes nothing, and a policy's denial is no error."""
+
     async def kubeadm_version(self) -> str:
         """The Kubernetes version in kubeadm's stored configuration; empty if it names none."""
 

@@ -11,6 +11,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.monitors.add_ons import AddOnMonitor
+from sealcluster.engine.monitors.admission import AdmissionMonitor
 from sealcluster.engine.monitors.leases import LeaseMonitor
 from sealcluster.engine.monitors.polled import Polled, attempt
 from sealcluster.engine.monitors.upgrade import DeprecatedApis, StoredSettings
@@ -33,6 +34,7 @@ class ClusterProbes:
         self._known = known
         self._add_ons = AddOnMonitor(known)
         self._deprecated_apis = DeprecatedApis(known)
+        self._admission = AdmissionMonitor(known)
         self._leases = LeaseMonitor(known)
         self._volumes = VolumeMonitor(known)
         self._stored_settings = StoredSettings(known)
@@ -66,6 +68,7 @@ class ClusterProbes:
             facts = replace(facts, kubeadm_version="" if version is UNKNOWN else version)
         facts = replace(
             facts,
+            pod_refusal=await self._admission.observe(),
             stale_leases=await self._leases.observe(view),
             deprecated_apis=await self._deprecated_apis.observe(view, facts),
             stored_settings=await self._stored_settings.observe(view),

@@ -2,12 +2,13 @@
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
+from sealcluster.core.authorities import certificates, in_use, rotating
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import File, InstallKubeletCertificates, Job, RequestKubeletCertificates
 from sealcluster.core.ports import NodeIdentity
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
-from sealcluster.rules.certificates import PKI_DIRECTORY, parse_requests, request_config
+from sealcluster.rules.certificates import KUBELET_TRUST_JOB, PKI_DIRECTORY, parse_requests, request_config, successor_digest
 from sealcluster.rules.kubeadm_inputs import certificate_policy
 
 REQUEST_JOB = "kubelet-requests"
@@ -37,3 +38,15 @@ async def renew_kubelet(
     files = () if host.is_control_plane else (File(f"{PKI_DIRECTORY}/ca.crt", ca.encode(), 0o644),)
     job = Job(step, identity, InstallKubeletCertificates(signed, ca, files), timeout=120)
     await context.executor.run(host.name, job, reason=Reason.CERTIFICATE_FAILED)
+
+
+def trusted_ca(view: ClusterView, host: HostView) -> str:
+    """Return the certificate of the CA that the kubelet trusts now.
+
+    During a rotation, one kubelet after another changes to the new CA.
+    """
+    pki = view.pki
+    assert pki is not None
+    if rotating(pki) and host.done(KUBELET_TRUST_JOB, successor_digest(pki)):
+        return certificates(pki.ca)[1]
+    return in_use(pki.ca)[0]

@@ -140,7 +140,7 @@ def power_warnings(view: ClusterView) -> Iterator[str]:
         elif host.set_aside and host.silent and (held := view.cluster.held_up.get(host.name, HeldUp())).pods:
             yield f"{host.name} is dead in its maintenance; {_held_text(held)}; {_how_to_free(view, host)}"
     yield from unusable_bmcs(view).values()
-    if view.spec.host_repair is None:
+    if view.spec.host_repair is None or all(host.bmc is None for host in view.spec.hosts):
         return
     if not view.by_operator:
         yield "spec.hostRepair has no effect while the command line manages the cluster, because only an operator repairs hosts"

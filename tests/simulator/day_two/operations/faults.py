@@ -8,6 +8,7 @@ from simulator.day_two.administrator import Administrator
 from simulator.day_two.lasting import Fault, has_reason, names_host, network_names
 from simulator.model import lost_nodes
 from simulator.model.machine import Machine
+from simulator.model.sickness import SICKNESSES
 
 
 def stays_down(admin: Administrator, machine: Machine, delay: float = 0.0) -> None:
@@ -128,3 +129,29 @@ async def delete_network(admin: Administrator) -> None:
     """Delete the DaemonSet of the pod network."""
     admin.kube.network_deleted = True
     await admin.wait(120, until=lambda report: not report.ready)
+
+
+async def sicken_host(admin: Administrator) -> None:
+    """Keep pods from starting on a joined host, or delete CoreDNS. In half of the clusters, the spec allows every repair."""
+    name, kind = admin.any_host(), admin.rng.choice([*SICKNESSES, "coredns"])
+    machine = admin.model.machine(name)
+    if admin.rng.random() < 0.5:
+        admin.spec["hostRepair"] = {**admin.spec.get("hostRepair", {}), "rebuild": True}
+        admin.apply()
+    if kind == "coredns" and not admin.has_foreign_hosts():
+        admin.kube.deleted_addons.add(kind)
+    if kind == "coredns" or admin.has_foreign_hosts() or name not in admin.kube.nodes or not machine.units.answers("kubelet"):
+        return
+    sickness = SICKNESSES[kind]
+    sickness.befall(machine, admin.model.now())
+    admin.faults.append(
+        Fault(
+            f"{name} has {kind}",
+            names_host(name),
+            lambda: machine.units.cure(sickness.cure, admin.model.now()),
+            lasts=lambda: sickness.part in machine.units.cures,
+            prevents_ready=lambda: admin.is_in_service(name),
+            delay=900.0,  # the whole ladder takes less
+        )
+    )
+    await admin.wait(admin.rng.choice((0, 120, 240)))

@@ -1,5 +1,5 @@
 # Tests the parts of a joined host, and collects the words of those that fail. Logs are read only after a failed test.
-# Uses: manifest_copies
+# Uses: manifest_copies test_pod
 
 # listens <port>: is it among the hexadecimal ports in $listening?
 listens() {
@@ -23,15 +23,27 @@ test_disks() {
 
 # Other errors, such as a crictl that is too old for the runtime, say nothing about the runtime.
 test_runtime() {
-	socket=$R/run/containerd/containerd.sock
-	[ -S "$socket" ] || return 0
-	said=$(timeout 8 crictl -r "unix://$socket" -i "unix://$socket" -t 7s pods -q --latest 2>&1)
+	[ -S "$R/run/containerd/containerd.sock" ] || return 0
+	said=$(cri 7 pods -q --latest 2>&1)
 	case "$? $said" in
 	'124 '* | *'code = DeadlineExceeded'* | *'code = Unavailable'*)
 		runtime_silent=1
-		section runtime-silent
+		section silent containerd
 		;;
 	esac
+}
+
+# Any answer at its health port will do: a kubelet calls itself unhealthy for causes that lie elsewhere, too.
+test_kubelet() {
+	while read -r key value; do
+		[ "$key" != resolvConf: ] || resolver=$value
+	done <"$R/var/lib/kubelet/config.yaml"
+	case ${resolver:=/etc/resolv.conf} in
+	/*) [ -r "$R$resolver" ] || grep -q -e --resolv-conf "$R/var/lib/kubelet/kubeadm-flags.env" || { section missing-resolver && echo "$resolver"; } ;;
+	esac
+	listens 2808 || return 0
+	timeout 5 bash -c 'exec 3<>/dev/tcp/127.0.0.1/10248 && printf "GET /healthz HTTP/1.0\r\n\r\n" >&3 && read -r _ <&3'
+	[ $? != 124 ] || section silent kubelet
 }
 
 # test_units <their states> <unit>...

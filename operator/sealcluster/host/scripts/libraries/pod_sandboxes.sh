@@ -48,12 +48,17 @@ cni_programs() {
 		}'
 }
 
-# missing_for_new_pods: prints the programs and files that containerd's CNI configuration, the first by name, needs and does not find.
-# A host without a configuration has a Node that is not Ready.
-missing_for_new_pods() {
+# Sets `settings` to containerd's, and `configuration` to the path of its CNI configuration, the first by name.
+find_cni_configuration() {
 	settings=$(grep -r -h -s -v '^[[:space:]]*#' "$R/etc/containerd" --include '*.toml' | tr -d ' \t\n' | tr "'" '"')
 	networks=$(printf '%s\n' "$settings" | sed -n 's/.*conf_dir="\(\/[^"]*\)".*/\1/p')
 	configuration=$(printf '%s\n' "$R${networks:-/etc/cni/net.d}"/* | grep -E '\.(conf|conflist|json)$' | LC_ALL=C sort | head -n 1)
+}
+
+# missing_for_new_pods: prints the programs and files that this configuration needs and does not find.
+# A host without a configuration has a Node that is not Ready.
+missing_for_new_pods() {
+	find_cni_configuration
 	[ -r "$configuration" ] || return 0
 	directories=$(printf '%s\n' "$settings" | grep -o -E 'bin_dir="[^"]*"|bin_dirs=\[[^]]*' | grep -o '/[^"]*')
 	programs=$(cni_programs "$configuration")

@@ -1,8 +1,8 @@
-# Gathers facts about the host; changes nothing. FILES are relative to /, and each WANT_ is 1 or empty.
+# Gathers facts about the host; leaves nothing changed. FILES are relative to /, and each WANT_ is 1 or empty.
 # Uses: base etcd shutdown firewall_state network_probe
 # Inputs: R N UNITS FILES DIRECTORIES PROBE NETWORK PORTS TOOLS MODULES WRITABLE WANT_ADDRESS WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
 # Uses: health
-# Inputs: STATIC_PODS REGISTRY
+# Inputs: STATIC_PODS REGISTRY WANT_POD
 # Uses: image_content
 # Inputs: IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
 section date
@@ -190,6 +190,8 @@ test_disks 2>/dev/null
 if [ -e "$R/var/lib/kubelet/kubeadm-flags.env" ]; then
 	test_units "$states" "$@"
 	test_runtime
+	test_kubelet
+	[ -z "$WANT_POD" ] || [ -n "${runtime_silent:-}" ] || test_pod
 	[ -z "$STATIC_PODS" ] || test_static_pods "$STATIC_PODS"
 fi 2>/dev/null
 [ -z "$REGISTRY" ] || has_images "$R$REGISTRY/docker/registry/v2" || section registry-empty

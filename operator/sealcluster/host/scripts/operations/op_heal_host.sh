@@ -1,0 +1,119 @@
+# Restores what is ours and is damaged, frees leaked pod addresses, and restarts what has failed its test. Running pods go on.
+# Uses: kubeadm test_pod
+# Inputs: root node units network server other_server patches in/ca
+
+# set_aside <file>: keeps a damaged file for whoever looks for the cause.
+set_aside() {
+	printf 'restoring %s\n' "${1#"$R"}"
+	[ ! -s "$1" ] || { mkdir -p "$S/damaged" && chmod 700 "$S/damaged" && cp -p "$1" "$S/damaged/"; } ||
+		fail "keeping a copy of $1 failed: $(disk_usage "$S")"
+}
+
+# restore <source> <target> <mode>
+restore() {
+	set_aside "$2"
+	install -D -m "$3" "$1" "$2.new" && sync "$2.new" && mv -f "$2.new" "$2" || fail "restoring $2 failed: $(disk_usage "${2%/*}")"
+	! command -v restorecon >/dev/null 2>&1 || restorecon "$2"
+}
+
+# is_intact <text file> <pattern that every whole one has>. File systems leave empty files and null bytes after a crash, and people do not.
+is_intact() {
+	grep -q -s -E -e "$2" "$1" && [ "$(tr -d -c '\000' <"$1" | wc -c)" -eq 0 ]
+}
+
+# runs_like <binary> <its source>. Another build that works is somebody's choice. The shell would read a file without a header as a script.
+runs_like() {
+	case $(head -c 4 "$1" | tr -d '\000') in
+	?ELF | '#!'*) ;;
+	*) return 1 ;;
+	esac
+	timeout 20 "$1" --version </dev/null >/dev/null 2>&1 && return
+	ended_with=$?
+	timeout 20 "$2" --version </dev/null >/dev/null 2>&1
+	[ $? = "$ended_with" ]
+}
+
+# restore_binaries <folder of the root file system> <folder of the host>
+restore_binaries() {
+	for source in "$R$root/$1"/*; do
+		target=$R$2/${source##*/}
+		[ -f "$source" ] && [ -f "$target" ] && [ ! -L "$target" ] || continue
+		cmp -s "$source" "$target" || runs_like "$target" "$source" || restore "$source" "$target" 0755
+	done
+}
+
+# kubeconfig_for <URL>: prints the kubelet's kubeconfig. Its key stays in the file that the kubelet renews.
+kubeconfig_for() {
+	cat <<-END
+		apiVersion: v1
+		clusters:
+		- cluster:
+		    certificate-authority-data: $(cat in/ca)
+		    server: $1
+		  name: default-cluster
+		contexts:
+		- context:
+		    cluster: default-cluster
+		    user: default-auth
+		  name: default-context
+		current-context: default-context
+		kind: Config
+		users:
+		- name: default-auth
+		  user:
+		    client-certificate: /var/lib/kubelet/pki/kubelet-client-current.pem
+		    client-key: /var/lib/kubelet/pki/kubelet-client-current.pem
+	END
+}
+
+# The host's own load balancer or API server is a static pod, which may be down with the kubelet. So kubeadm asks another host.
+restore_kubelet_settings() {
+	set_aside "$R/var/lib/kubelet/config.yaml"
+	: >"$R/var/lib/kubelet/config.yaml" # kubeadm insists on a backup of it
+	kubeconfig_for "$other_server" >in/kubeconfig
+	combine_patches
+	# kubeadm has no flag for the kubeconfig with which it reads the Node.
+	# shellcheck disable=SC2016 # the inner shell expands them
+	as_node unshare --mount sh -c 'mount --bind in/kubeconfig "$0" && exec "$@"' "$R/etc/kubernetes/kubelet.conf" \
+		kubeadm upgrade node phase kubelet-config --kubeconfig in/kubeconfig ${patches:+"--patches=$R$patches"} || exit
+	chmod 600 "$R/var/lib/kubelet/config.yaml" && sync "$R/var/lib/kubelet/config.yaml"
+}
+
+restore_kubelet_files() {
+	kubeconfig_for "$server" >in/kubelet.conf && base64 -d in/ca >in/ca.crt || fail "restoring the kubelet's files: $(disk_usage .)"
+	is_intact "$R/etc/kubernetes/kubelet.conf" 'client-key(-data: |: .*\.(pem|key))|exec:' || restore in/kubelet.conf "$R/etc/kubernetes/kubelet.conf" 0600
+	# On a control-plane host, this file has two CAs during a rotation.
+	[ -e "$R/etc/kubernetes/admin.conf" ] || is_intact "$R/etc/kubernetes/pki/ca.crt" '^-----END' || restore in/ca.crt "$R/etc/kubernetes/pki/ca.crt" 0644
+	is_intact "$R/var/lib/kubelet/config.yaml" KubeletConfiguration || restore_kubelet_settings
+}
+
+# The network's pod writes its configuration and its plugin when it starts in a new sandbox.
+restart_network_pod() {
+	for container in $(cri 10 ps -a -q); do
+		cri 10 inspect "$container" >in/container && grep -q -E '"hostPath": "/etc/cni/net\.d/?"' in/container || continue
+		sed -n 's/^ *"sandboxID": "\([0-9a-f]*\)".*/\1/p' in/container
+	done | sort -u | while read -r pod; do cri 60 stopp "$pod" || exit; done
+}
+
+restore_binaries bin /usr/bin
+restore_binaries cri/bin /usr/bin
+restore_binaries cni/bin /opt/cni/bin
+[ ! -s "$S/image/config.written" ] || is_intact "$R/etc/containerd/config.toml" . || restore "$S/image/config.written" "$R/etc/containerd/config.toml" 0600
+
+for unit in $units; do
+	[ "$unit" != kubelet ] || restore_kubelet_files
+	# A process that hangs ignores SIGTERM. Only the main one is killed, because the others are the shims of running pods.
+	process=$(systemctl show -p MainPID --value "$unit.service")
+	[ "${process:-0}" = 0 ] || kill -KILL "$process"
+	systemctl reset-failed "$unit.service" 2>/dev/null
+	systemctl restart --no-block "$unit.service" || exit
+done
+
+[ -n "$network" ] || exit 0
+leaked_addresses >in/leaked 2>/dev/null
+if [ -s in/leaked ]; then
+	printf 'freeing %s leaked pod addresses\n' "$(wc -l <in/leaked)"
+	xargs rm -f <in/leaked
+else
+	restart_network_pod
+fi

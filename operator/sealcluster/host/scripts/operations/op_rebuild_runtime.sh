@@ -1,0 +1,35 @@
+# Deletes containerd's containers and images and the kubelet's checkpoints, and reboots. The kubelet then starts every pod anew.
+# The directories of pods stay, with their volumes, and so do etcd's data.
+# Uses: shutdown leave removal
+# Inputs: boot_id
+doing="rebuilding the container runtime"
+if [ "$(cat "$R/proc/sys/kernel/random/boot_id")" != "$boot_id" ]; then
+	echo "the host has already booted anew"
+	exit 0
+fi
+! shutdown_blocked || fail "$doing: a process blocks the reboot, such as a package manager (systemd-inhibit --list)"
+containerd config dump >in/settings 2>in/error || fail "$doing: its configuration is wrong, not its state: $(tail -n 1 in/error)"
+data=$(sed -n "s/^root = [\"']\(\/..*\)[\"']\$/\1/p" in/settings)
+[ -n "$data" ] || fail "$doing: its configuration names no root directory"
+! grep -q -s -x -F -e "${data#/}" "$S/foreign" || fail "$doing: $data was in use before the host joined, so it is not SealCluster's to delete"
+for space in "$R$data"/io.containerd.runtime.v2.task/*; do
+	[ ! -d "$space" ] || [ "${space##*/}" = k8s.io ] || fail "$doing: $data also has the containers of ${space##*/}"
+done
+
+# From here on, the job ends with a reboot and counts as done whatever fails, so that a host is not stopped again and again.
+trap 'systemd-run -q --collect --unit=sealcluster-reboot --on-active=2 systemctl reboot; exit $?' EXIT
+leave_control_plane etcd
+systemctl stop kubelet.service containerd.service || exit
+# Containers get their SIGTERM while they still have their files.
+timeout 100 systemctl stop kubepods.slice
+systemctl kill -s KILL containerd.service kubepods.slice 2>/dev/null
+unmount_below "$R/run/containerd"
+# The database goes first: containerd can do without it, but not without the files that it lists.
+rm -rf --one-file-system "$R$data/io.containerd.metadata.v1.bolt" && sync "$R$data" && rm -rf --one-file-system "$R$data"/io.containerd.* ||
+	fail "$doing: emptying $data failed"
+rm -f "$R"/var/lib/kubelet/*_state "$R/var/lib/kubelet/device-plugins/kubelet_internal_checkpoint"
+# No sandbox is left that would give its address back.
+for reservation in "$R"/var/lib/cni/results/*; do
+	! grep -q -s K8S_POD_NAME "$reservation" || { network=${reservation##*/} && rm -f "$reservation" "$R/var/lib/cni/networks/${network%-*-*}"/*; }
+done
+sync -f "$R$data"

@@ -1,0 +1,157 @@
+"""Repair hosts that answer over SSH and cannot start pods. `rules.treatment` decides the steps."""
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+
+from sealcluster.api import REPAIR_ANNOTATION
+from sealcluster.api.conditions import Reason
+from sealcluster.api.status import HostState
+from sealcluster.core import paths
+from sealcluster.core.errors import JobFailed, TerminalError
+from sealcluster.core.host_view import HostView
+from sealcluster.core.ops import HealHost, Job, Reboot, RebuildRuntime
+from sealcluster.core.permits import UPKEEP
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
+from sealcluster.core.requests import with_refusal, with_served
+from sealcluster.core.state import Refusal, StateRecord
+from sealcluster.core.symptoms import Part
+from sealcluster.core.view import ClusterView
+from sealcluster.phases.base import Context, Phase
+from sealcluster.phases.steps.kubelet_certificates import trusted_ca
+from sealcluster.rules import treatment, waits
+from sealcluster.rules.diagnosis import diagnoses, own_symptoms
+from sealcluster.rules.kubeadm_inputs import patches
+from sealcluster.rules.requests import requested
+from sealcluster.rules.treatment import BOOTED, REBOOT, REBUILD, RECORDING, REPAIRABLE, RESTART, job_of
+
+SERVE = ActionType("serve", "record the request for a repair", Stops.NOTHING, permit=RECORDING)
+END = ActionType("end", "record the end of its repair", Stops.NOTHING, permit=RECORDING)
+RECOVERED = 20.0
+"""Seconds for which a host must pass its tests. A unit that keeps crashing passes one now and then."""
+
+
+class RepairHosts(Phase):
+    """The phase that treats sick hosts. On an adopted host it only refuses requests."""
+
+    name = treatment.PHASE
+    title = "repairing hosts"
+    permit = UPKEEP
+    host_state = HostState.NOT_READY
+    stall_reason = futile_reason = Reason.HOST_NEEDS_REPAIR
+    changes_nodes = True
+    installs = False
+
+    def plan(self, view: ClusterView) -> PhasePlan:
+        """Plan the answer to a new request, or else the next step of each host."""
+        if requested(view, REPAIR_ANNOTATION):
+            return PhasePlan((Action(self.name, SERVE, why=f"the annotation {REPAIR_ANNOTATION} has a new value"),))
+        found = list(self._steps(view))
+        return PhasePlan(
+            tuple(each for each in found if isinstance(each, Action)), tuple(each for each in found if isinstance(each, Problem))
+        )
+
+    def _steps(self, view: ClusterView) -> Iterator[Action | Problem | None]:
+        hosts = [host for host in view.hosts.values() if (host.symptoms or view.state.is_treated(host.name)) and not host.foreign]
+        causes = {each.host: each.symptom for each in diagnoses(view) if each.host} if hosts else {}
+        for host in hosts:
+            if host.treatment.boot_id:
+                yield treatment.after_order(view, host)
+            elif host.name in causes:
+                yield treatment.next_step(view, host, causes[host.name], list(causes))
+            elif view.state.is_treated(host.name) and not host.treatment.running:
+                yield self._end(view, host)
+
+    def _end(self, view: ClusterView, host: HostView) -> Action | None:
+        """Return the action that closes the treatment of a host without a diagnosis, unless its health is unknown."""
+        if host.set_aside:
+            return Action(self.name, END, host.name, why="it is in maintenance")
+        if host.facts is None or host.symptoms:
+            return None
+        is_proven = host.steady_for >= RECOVERED and host.facts_age < RECOVERED
+        wait = None if is_proven else waits.for_time(f"more tests of {host.name}", host.name)
+        return Action(self.name, END, host.name, why="it passes its tests", waiting_for=wait)
+
+    async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
+        """Record a step, and then carry it out."""
+        if action.type is SERVE:
+            await context.executor.update_state(lambda state: _with_request(state, view))
+            return
+        host = view.hosts[action.host]
+        if action.type is END:
+            await _record(context, host, cause="", asked=False)
+        elif action.type is BOOTED:
+            steps = {**host.treatment.steps, BOOTED.name: view.now}
+            if treatment.was_never_begun(host):
+                steps.pop(host.treatment.running, None)
+            is_spent = REBUILD.name in steps  # otherwise one request would allow a reboot every day
+            await _record(context, host, running="", boot_id="", steps=steps, asked=host.treatment.asked and not is_spent)
+        elif action.type is RESTART:
+            await _restart(context, view, host)
+        else:
+            await _interrupt(context, view, host, action.type)
+
+    def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
+        """Return the action's host, or the one that a request names, which is tested at once."""
+        return (action.host,) if action.host else tuple(name for name, host in view().hosts.items() if host.treatment.asked)
+
+
+def _with_request(state: StateRecord, view: ClusterView) -> StateRecord:
+    """Return the record with the annotation's value accepted or refused. An accepted one begins the ladder anew."""
+    value = view.annotations[REPAIR_ANNOTATION]
+    name = value.partition("@")[0].strip()
+    if why := _reason_to_refuse(view, name):
+        return with_refusal(state, REPAIR_ANNOTATION, Refusal(value, why))
+    state = replace(with_served(state, REPAIR_ANNOTATION, value), repair_request=value)
+    anew = {} if view.hosts[name].treatment.running else {"steps": {}, "cause": ""}
+    return state.with_treatment(name, asked=True, **anew)
+
+
+def _reason_to_refuse(view: ClusterView, name: str) -> str:
+    host = view.hosts.get(name)
+    if host is None or host.leaving or not view.joined(host):
+        return f"{name!r} is not the name of a joined host in spec.hosts"
+    if host.foreign:
+        return f"another tool has set {name} up; convert the cluster first"
+    if host.set_aside:
+        return f"{name} is in maintenance; end that first"
+    return f"{name} does not answer over SSH; power cycle it" if host.facts is None and not host.booting else ""
+
+
+async def _record(context: Context, host: HostView, **changes: object) -> None:
+    await context.executor.update_state(lambda state: state.with_treatment(host.name, **changes))
+
+
+async def _restart(context: Context, view: ClusterView, host: HostView) -> None:
+    """Restore what is damaged, and restart every unit that has failed."""
+    symptoms = [symptom for symptom in own_symptoms(view, host) if symptom.part in REPAIRABLE]
+    server = f"https://{view.spec.endpoint.domain}:{view.spec.endpoint.port}"
+    op = HealHost(
+        root=paths.rootfs(view.name),
+        node=host.name,
+        units=tuple(dict.fromkeys(symptom.subject for symptom in symptoms if symptom.subject)),
+        network=symptoms[0].part is Part.POD_NETWORK,
+        ca=trusted_ca(view, host),
+        server=server,
+        other_server=f"https://{view.leader.node_ip}:{view.spec.endpoint.port}" if view.leader else server,
+        patches=patches(view, host),
+    )
+    steps = {**host.treatment.steps, RESTART.name: view.now}
+    await _record(context, host, cause=symptoms[0].subject or "the pod network", steps=steps)
+    job = Job(job_of(RESTART.name), treatment.restart_digest(steps), op, timeout=300)
+    await context.executor.run(host.name, job, reason=Reason.HOST_UNHEALTHY)
+
+
+async def _interrupt(context: Context, view: ClusterView, host: HostView, step: ActionType) -> None:
+    """Reboot or rebuild the host. Its pods are not evicted, because a sick host may never stop them, but their PDBs are asked."""
+    assert host.facts is not None
+    boot_id = host.facts.boot_id
+    if treatment.still_serves(view, host) and (blockers := await context.executor.workload.drain_blockers(host.name, force=True)):
+        text = f"{host.name}: {host.symptoms[0].text}; a PDB forbids its {step.name}: {blockers[0]}"
+        raise TerminalError(text, reason=Reason.HOST_NEEDS_REPAIR, host=host.name, remedy="relax that PDB, or delete the pod")
+    await _record(context, host, running=step.name, boot_id=boot_id, steps={**host.treatment.steps, step.name: view.now})
+    op = Reboot(boot_id) if step is REBOOT else RebuildRuntime(boot_id)
+    try:
+        await context.executor.run(host.name, Job(job_of(step.name), boot_id, op, timeout=600), reason=Reason.HOST_NEEDS_REPAIR)
+    except JobFailed:  # the host has not rebooted, so the step may be tried again
+        await _record(context, host, running="", boot_id="", steps=host.treatment.steps)
+        raise

@@ -1,0 +1,83 @@
+"""Faults that keep pods from starting on a machine, and the operations that repair them."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass
+
+from sealcluster.core.ops import CreateAddon, HealHost, RebuildRuntime
+from simulator.model.execution import Execution, Failed, simulates
+from simulator.model.machine import Machine
+from simulator.model.restart_ops import leave
+
+
+@dataclass(frozen=True)
+class Sickness:
+    """What fails, with which words, and the first step that ends it: ``restart``, ``reboot``, ``rebuild``, or ``person``."""
+
+    part: str
+    """A unit, ``pod`` or ``network``."""
+    words: str
+    """Empty for a unit that hangs."""
+    cure: str
+
+    def befall(self, machine: Machine, now: float) -> None:
+        """Make the machine sick."""
+        machine.units.sicken(self.part, self.words, self.cure, now)
+
+
+SICKNESSES = {
+    "hung-runtime": Sickness("containerd", "", "restart"),
+    "hung-kubelet": Sickness("kubelet", "", "restart"),
+    "empty-kubeconfig": Sickness("kubelet", "invalid configuration: no configuration has been provided", "restart"),
+    "damaged-runc": Sickness("pod", "fork/exec /usr/bin/runc: exec format error", "restart"),
+    "leaked-addresses": Sickness("network", "no IP addresses available in range set", "restart"),
+    "wrong-bridge": Sickness("network", '"cni0" already has an IP address different from 100.64.1.1/24', "reboot"),
+    "damaged-checkpoint": Sickness("kubelet", "could not restore state from checkpoint", "rebuild"),
+    "damaged-database": Sickness("containerd", "invalid database", "rebuild"),
+    "unknown-flag": Sickness("kubelet", "unknown flag: --typo", "person"),
+}
+
+
+@simulates(HealHost, seconds=(0.5, 4.0))
+async def heal_host(run: Execution, op: HealHost) -> None:
+    """Only what the operation names is restarted."""
+    await run.spend(1.0)
+    parts = {*op.units, *(["pod"] if "containerd" in op.units else []), *(["network"] if op.network else [])}
+    run.machine.units.cure("restart", run.now, parts)
+
+
+@simulates(RebuildRuntime, seconds=(3.0, 100.0))
+async def rebuild_runtime(run: Execution, op: RebuildRuntime) -> None:
+    """Stop everything, delete the state, and reboot two seconds later."""
+    machine = run.machine
+    if machine.boot_id != op.boot_id:
+        return
+    if machine.installing:
+        raise Failed(1, "rebuilding the container runtime: a process blocks the reboot")
+    kube = run.model.control_planes.of(machine)
+    had_quorum = kube is not None and kube.etcd.quorum()
+    leave(run, etcd=True)
+    if kube is not None and had_quorum and not kube.etcd.quorum() and len(kube.etcd.voters()) > 2:
+        run.model.violate(f"{machine.name}: its rebuild costs etcd its quorum")
+    machine.units.cure("rebuild", run.now)
+    for unit in ("kubelet", "containerd"):
+        machine.units.stop(unit, run.now)
+    await run.spend(1.0)
+
+    async def reboot_later() -> None:
+        await asyncio.sleep(2.0)
+        if machine.powered and machine.boot_id == op.boot_id:
+            run.model.reboot(machine)
+
+    run.model.spawn(reboot_later(), f"reboot-{machine.name}")
+
+
+@simulates(CreateAddon, seconds=(0.5, 3.0))
+async def create_addon(run: Execution, op: CreateAddon) -> None:
+    """Create the Deployment or the DaemonSet."""
+    await run.spend(1.0)
+    kube = run.model.control_planes.of(run.machine)
+    if kube is None or not run.model.control_planes.api_at(run.machine, kube.domain, kube.port, kube, run.now) or kube.etcd.alarms:
+        raise Failed(1, "error when creating in/objects: the API server takes no writes")
+    kube.deleted_addons.discard(op.addon)
