@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 
 from sealcluster.core.images import ImageInfo
+from sealcluster.core.objects import field_at
 from sealcluster.images.errors import ImageCorrupt, UnsupportedImage
 from sealcluster.images.layers.parts import Content
 from sealcluster.images.manifest import ImageConfig
@@ -115,13 +116,8 @@ def complete(info: ImageInfo, files: Collection[str], config_text: str) -> Image
 
 def for_cluster(info: ImageInfo, name: str, ref: str) -> ImageInfo:
     """Return the image with the name and reference of one cluster, and only the Config documents that apply to these."""
-    configs = [document for document in info.configs if _match(document) in ("", name, ref)]
+    configs = [document for document in info.configs if field_at(document, "spec", "match") in (None, "", name, ref)]
     return replace(info, name=name, ref=ref, configs=tuple(configs))
-
-
-def _match(document: Mapping[str, object]) -> str:
-    spec = document.get("spec")
-    return str(spec.get("match") or "") if isinstance(spec, Mapping) else ""
 
 
 def _configs(text: str, info: ImageInfo) -> Iterator[Mapping[str, object]]:
@@ -143,13 +139,12 @@ def _configs(text: str, info: ImageInfo) -> Iterator[Mapping[str, object]]:
 
 def _text_fields(document: Mapping[str, object], ref: str) -> dict[str, object]:
     """Keep only the text fields. Nothing else that YAML can express has a meaning in a Config document."""
-    spec, metadata = document.get("spec"), document.get("metadata")
     kept: dict[str, object] = {}
-    for key in ("path", "match", "strategy", "data") if isinstance(spec, dict) else ():
-        value = spec.get(key) if isinstance(spec, dict) else None
+    for key in ("path", "match", "strategy", "data"):
+        value = field_at(document, "spec", key)
         if not isinstance(value, str | None):
             raise ImageCorrupt(f"reading config.yml of image {ref}: {key} of a Config document must be a string")
         if value:
             kept[key] = value
-    name = metadata.get("name") if isinstance(metadata, dict) else None
+    name = field_at(document, "metadata", "name")
     return {"kind": "Config", "metadata": {"name": str(name)} if name else {}, "spec": kept}

@@ -18,7 +18,7 @@ from sealcluster.images.errors import (
     RegistryUntrusted,
 )
 from sealcluster.images.registry.credentials import Challenge, Login
-from sealcluster.images.registry.transport import Transport, _tls, _TranslateErrors
+from sealcluster.images.registry.transport import Transport, _tls, _translated_errors
 from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
 from unit.images.builders import rootfs
@@ -110,7 +110,7 @@ async def test_a_name_that_leads_to_the_operators_own_machine_is_not_connected_t
     with pytest.raises(RegistryUntrusted, match=r"loop\.example is an address of the operator's own machine"):
         async with transport.request("GET", URL(f"https://{place}/v2/"), named, {}, "x"):  # as after a redirect
             pass
-    with pytest.raises(RegistryUntrusted, match="own machine"), _TranslateErrors("x", named.host):
+    with pytest.raises(RegistryUntrusted, match="own machine"), _translated_errors("x", named.host):
         await transport._log_in([Challenge("bearer", {"realm": f"https://{place}/token"})], named, "x")
     assert not connected
     with pytest.raises(RegistryUnavailable if allow_local else RegistryUntrusted):

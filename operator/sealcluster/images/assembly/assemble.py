@@ -102,6 +102,11 @@ def descriptor(media_type: str, blob: Descriptor) -> dict[str, object]:
     return {"mediaType": media_type, "digest": f"sha256:{blob.digest}", "size": blob.size}
 
 
+def oci_manifest(config: Descriptor, layers: Sequence[Mapping[str, object]], config_type: str = CONFIG_TYPE) -> bytes:
+    """Return the manifest that names a configuration and these descriptors of layers."""
+    return canonical({"schemaVersion": 2, "mediaType": MANIFEST_TYPES[0], "config": descriptor(config_type, config), "layers": layers})
+
+
 class _Nowhere:
     def write(self, data: bytes) -> int:
         return len(data)
@@ -129,10 +134,7 @@ def _directories(paths: Iterable[str]) -> Iterable[str]:
 
 def _write_parts(build: BuildContext, blueprint: Blueprint) -> tuple[Descriptor, Content]:
     build.make_room(sum(content.stat().st_size for content, _ in blueprint.files.values() if isinstance(content, Path)))
-    with build.store.scratch() as scratch:
-        with scratch.open("wb") as out:
-            files = _write_layer(out, blueprint.files)
-        build.store.adopt(scratch, files.digest, files.size)
+    files = build.store.write(lambda out: _write_layer(out, blueprint.files))
     layers = [Layer(build.store.path(files.digest), 0, files.size)]
     tree = unpack(layers, build.limits, blueprint.ref)
     numbers = {path: number for number, path in enumerate(dict.fromkeys(span.path for span in blueprint.programs.values()), start=1)}
@@ -154,14 +156,7 @@ def _describe(store: ContentStore, blueprint: Blueprint, layers: Sequence[Descri
     }
     rootfs = {"type": "layers", "diff_ids": [f"sha256:{layer.digest}" for layer in layers]}
     config = canonical({"os": "linux", "architecture": blueprint.arch, "config": settings, "rootfs": rootfs})
-    manifest = canonical(
-        {
-            "schemaVersion": 2,
-            "mediaType": MANIFEST_TYPES[0],
-            "config": descriptor(CONFIG_TYPE, Descriptor(store.put(config), len(config))),
-            "layers": [descriptor(LAYER_TYPE, layer) for layer in layers],
-        }
-    )
+    manifest = oci_manifest(store.put(config), [descriptor(LAYER_TYPE, layer) for layer in layers])
     digest = hashlib.sha256(manifest).hexdigest()
     info = cluster_image.describe(blueprint.ref, blueprint.ref, digest, blueprint.arch, parse_config(json.loads(config), blueprint.ref))
     info = cluster_image.with_content(info, content)

@@ -79,7 +79,7 @@ async def find_container(build: BuildContext, ref: RegistryReference, arch: str,
     platform_known = bool(pin)
     for _ in range(_INDEX_DEPTH):
         try:
-            digest, data = await build.sources.manifest(ref, wanted, build.auth)
+            _, data = await build.sources.manifest(ref, wanted, build.auth)
         except ImageNotFound as error:
             if not pin:
                 raise
@@ -89,8 +89,7 @@ async def find_container(build: BuildContext, ref: RegistryReference, arch: str,
             ) from error
         document = load_json(data, f"the manifest of {what}")
         if ref.digest or not is_index(document):
-            await build.run(build.store.put, data)
-            documents.append(Descriptor(digest, len(data)))
+            documents.append(await build.run(build.store.put, data))
         if not is_index(document):
             manifest = parse_manifest(document, build.limits, what)
             return Container(ref, manifest, document.get("mediaType") or MANIFEST_TYPES[0], tuple(documents), platform_known)

@@ -49,7 +49,4 @@ async def push(build: BuildContext, registry: RegistryClient, images: Mapping[st
 
 def _store_layer(build: BuildContext, blob: Descriptor, tree: RegistryTree) -> None:
     build.make_room(blob.size)
-    with build.store.scratch() as scratch:
-        with scratch.open("wb") as out:
-            written = write_registry_layer(out, tree, build.store, blob)
-        build.store.adopt(scratch, written.digest, written.size)
+    build.store.write(lambda out: write_registry_layer(out, tree, build.store, blob))

@@ -187,21 +187,18 @@ class _Build:
         self._record(document.url.rpartition("/")[2], document.url, data)
         self._documents[document.path] = data
 
-    def _record(self, name: str, address: str, data: bytes) -> None:
+    def _record(self, name: str, address: str, data: bytes, kind: str = "file") -> None:
         """List a downloaded file among the inputs. Raises DigestMismatch if the cluster has recorded another content."""
         digest = f"sha256:{hashlib.sha256(data).hexdigest()}"
         if self._pins.get(address, digest) != digest:
-            raise DigestMismatch(f"pulling {address}: it differs from the file that this cluster was built with", remedy=_CHANGED)
+            raise DigestMismatch(f"pulling {address}: it differs from the {kind} that this cluster was built with", remedy=_CHANGED)
         self._inputs.append(Input(name, self._release, address, digest))
 
     async def _add_chart(self, chart: str) -> None:
         """Download the chart by its tag, like a container image, and record its digest."""
         data = await download_chart(self._build, chart)
-        digest = f"sha256:{hashlib.sha256(data).hexdigest()}"
-        if self._pins.get(chart, digest) != digest:
-            raise DigestMismatch(f"pulling {chart}: it differs from the chart that this cluster was built with", remedy=_CHANGED)
+        self._record("Helm chart", chart, data, kind="chart")
         self._documents[f"charts/{self._recipe.name}.tgz"] = data
-        self._inputs.append(Input("Helm chart", self._release, chart, digest))
 
     async def _fetch(self, download: Download, digest: str, unpacked: ExitStack) -> dict[str, Span]:
         try:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+import posixpath
 import zlib
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -65,7 +66,6 @@ class Archive:
     """An open archive."""
 
     def __init__(self, path: Path, what: str, limits: Limits) -> None:
-        self._path = path
         self._what = what
         self._limits = limits
         self._spans: dict[str, Span] = {}
@@ -168,13 +168,7 @@ class Archive:
 
 
 def _join(name: str, target: str) -> str:
-    parts = name.split("/")[:-1]
-    for part in target.split("/"):
-        if part == "..":
-            parts = parts[:-1]
-        elif part not in ("", "."):
-            parts.append(part)
-    return "/".join(parts)
+    return posixpath.normpath(f"/{posixpath.dirname(name)}/{target}").lstrip("/")
 
 
 def _names(entry: dict[str, Any]) -> set[str]:

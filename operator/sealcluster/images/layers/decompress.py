@@ -7,7 +7,7 @@ import zlib
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import BinaryIO, Protocol, cast
+from typing import BinaryIO, cast
 
 import zstandard
 
@@ -48,10 +48,6 @@ class _Source:
         return data
 
 
-class _Reader(Protocol):
-    def read(self, size: int) -> bytes: ...
-
-
 def open_layer(
     span: Span, digest: str | None, diff_id: str, scratch: Path, limits: Limits, left: int, what: str, make_room: Callable[[int], None]
 ) -> Layer:
@@ -66,20 +62,9 @@ def open_layer(
         file.seek(span.offset)
         magic = file.read(min(4, span.size))
         source = _Source(file, span)
-        if magic[:2] == _GZIP:
-            layer = _inflate(_gunzip(source, what), source, diff_id, scratch, limits, left, what, make_room)
-        elif magic == _ZSTD:
-            decompressor = zstandard.ZstdDecompressor(max_window_size=_ZSTD_WINDOW)
-            layer = _inflate(
-                _chunks(decompressor.stream_reader(cast(BinaryIO, source), read_across_frames=True), what),
-                source,
-                diff_id,
-                scratch,
-                limits,
-                left,
-                what,
-                make_room,
-            )
+        if magic.startswith((_GZIP, _ZSTD)):
+            chunks = _unzstd(source, what) if magic == _ZSTD else _gunzip(source, what)
+            layer = _inflate(chunks, source, diff_id, scratch, limits, left, what, make_room)
         else:
             layer = Layer(span.path, span.offset, span.size)
         while source.read():
@@ -112,7 +97,9 @@ def _gunzip(source: _Source, what: str) -> Iterator[bytes]:
         raise ImageCorrupt(f"reading {what}: the gzip stream is truncated")
 
 
-def _chunks(reader: _Reader, what: str) -> Iterator[bytes]:
+def _unzstd(source: _Source, what: str) -> Iterator[bytes]:
+    decompressor = zstandard.ZstdDecompressor(max_window_size=_ZSTD_WINDOW)
+    reader = decompressor.stream_reader(cast(BinaryIO, source), read_across_frames=True)
     try:
         while data := reader.read(CHUNK):
             yield data

@@ -91,12 +91,9 @@ class PartWriter:
         modes = {path: mode for path in (*templates, *small) if (mode := self._target_mode(path)) != _PLAIN}
         return Content(parts, templates, modes, small, opaque, others, tree, config, self._script_names())
 
-    def _at(self, file: File) -> tuple[BinaryIO, int]:
-        return self._files[file.layer], file.offset
-
     def _read(self, file: File) -> bytes:
-        source, offset = self._at(file)
-        source.seek(offset)
+        source = self._files[file.layer]
+        source.seek(file.offset)
         return source.read(file.size)
 
     def _registry(self) -> RegistryContent:
@@ -233,8 +230,7 @@ class PartWriter:
                         tar.hardlink(path, first_path)
                     else:
                         written[node.layer, node.offset, node.size] = path
-                        source, offset = self._at(node)
-                        tar.file(path, _EXECUTABLE, source, offset, node.size)
+                        tar.file(path, _EXECUTABLE, self._files[node.layer], node.offset, node.size)
                 digest = tar.close()
             self._store.adopt(scratch, digest, tar.size)
         return Part(digest, tar.size, name)
@@ -244,8 +240,7 @@ class PartWriter:
         done, total = 0, sum(file.size for file in registry.blobs.values())
         for digest, file in sorted(registry.blobs.items()):
             if not self._store.hold(digest, file.size):
-                source, offset = self._at(file)
-                self._store.ingest(source, offset, file.size, digest, f"registry blob {digest[:12]} of {self._what}")
+                self._store.ingest(self._files[file.layer], file.offset, file.size, digest, f"registry blob {digest[:12]} of {self._what}")
             done += file.size
             progress(f"unpacking container images {done * 100 // max(total, 1)} %")
             blobs.append(Part(digest, file.size))

@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
+from sealcluster.images.errors import UnsafeImage
+
 
 @dataclass(frozen=True, slots=True)
 class File:
@@ -30,7 +32,6 @@ class Symlink:
 class Directory:
     """A directory. The last three fields say how a layer changes the layers below it."""
 
-    mode: int = 0o755
     children: dict[str, Node] = field(default_factory=dict)
     implied: bool = True
     """The layer has no entry for the directory itself, only for paths below it."""
@@ -43,16 +44,8 @@ class Directory:
 Node = File | Symlink | Directory
 
 
-class BlockedPath(Exception):
-    """A layer has entries below `path`, which is not a directory."""
-
-    def __init__(self, path: str) -> None:
-        super().__init__(path)
-        self.path = path
-
-
-def merge(lower: Directory, upper: Directory, path: str = "") -> None:
-    """Merge a layer into the layers below it. `lower` becomes the result."""
+def merge(lower: Directory, upper: Directory, what: str, path: str = "") -> None:
+    """Merge a layer into the layers below it. `lower` becomes the result, and `what` names the layer in errors."""
     if upper.opaque:
         lower.children.clear()
     for name in upper.whiteouts or ():
@@ -62,14 +55,13 @@ def merge(lower: Directory, upper: Directory, path: str = "") -> None:
         if not isinstance(node, Directory):
             lower.children[name] = node
         elif isinstance(below, Directory):
-            below.mode = below.mode if node.implied else node.mode
-            merge(below, node, f"{path}{name}/")
+            merge(below, node, what, f"{path}{name}/")
         elif below is not None and node.implied:
             # `below` is a link or a file. Entries below it would end up in another place.
-            raise BlockedPath(f"{path}{name}")
+            raise UnsafeImage(f"reading {what}: {path + name!a} has entries below it but is not a directory")
         else:
-            lower.children[name] = made = Directory(node.mode)
-            merge(made, node, f"{path}{name}/")
+            lower.children[name] = made = Directory()
+            merge(made, node, what, f"{path}{name}/")
 
 
 def walk(directory: Directory, path: str = "") -> Iterator[tuple[str, Node]]:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 from sealcluster.images.errors import TooLarge, UnsafeImage
 from sealcluster.images.layers.tar_reader import Entry, TarReader
-from sealcluster.images.layers.tree import BlockedPath, Directory, File, Symlink, find, merge
+from sealcluster.images.layers.tree import Directory, File, Symlink, find, merge
 from sealcluster.images.limits import Limits
 
 _WHITEOUT = ".wh."
@@ -35,10 +36,7 @@ def unpack(layers: Sequence[Layer], limits: Limits, what: str) -> Directory:
             for entry in TarReader(file, layer.offset, layer.size, reader.what, max_headers=left):
                 reader.place(entry)
         left -= reader.entries
-        try:
-            merge(root, reader.upper)
-        except BlockedPath as blocked:
-            raise UnsafeImage(f"reading {reader.what}: {blocked.path!a} has entries below it but is not a directory") from None
+        merge(root, reader.upper, reader.what)
     return root
 
 
@@ -70,7 +68,7 @@ class _LayerReader:
         if name.startswith(_WHITEOUT):
             self._whiteout(parent, name, entry.name)
         elif entry.kind == "directory":
-            self._directory(parent, name, entry.mode)
+            self._directory(parent, name)
         else:
             below = parent.children.get(name)
             if isinstance(below, Directory) and below.children:
@@ -115,11 +113,11 @@ class _LayerReader:
                 parent.whiteouts = set()
             parent.whiteouts.add(hidden)
 
-    def _directory(self, parent: Directory, name: str, mode: int) -> None:
+    def _directory(self, parent: Directory, name: str) -> None:
         node = parent.children.get(name)
         if not isinstance(node, Directory):
             node = parent.children[name] = Directory()
-        node.mode, node.implied = mode, False
+        node.implied = False
 
     def _leaf(self, entry: Entry, parts: Sequence[str]) -> File | Symlink:
         if entry.kind == "file":
@@ -151,7 +149,4 @@ class _LayerReader:
                 raise self._unsafe(entry.name, f"links to {entry.target[:200]!a}, outside of the image")
         if not entry.target:
             raise self._unsafe(entry.name, "has an empty link target")
-        common = 0
-        while common < min(len(here), len(there)) and here[common] == there[common]:
-            common += 1
-        return "/".join([".."] * (len(here) - common) + there[common:]) or "."
+        return posixpath.relpath(posixpath.join("/", *there), start=posixpath.join("/", *here))

@@ -14,7 +14,7 @@ from sealcluster.core.add_ons import SUPPORTED_KUBERNETES
 from sealcluster.core.builtin import BUILT_FROM, RECIPE, Input, built_from
 from sealcluster.core.images import ImageInfo
 from sealcluster.images.assembly import image_file
-from sealcluster.images.assembly.assemble import CONFIG_TYPE, LAYER_TYPE, PLAIN, Blueprint, assemble, canonical, descriptor
+from sealcluster.images.assembly.assemble import LAYER_TYPE, PLAIN, Blueprint, assemble, canonical, descriptor, oci_manifest
 from sealcluster.images.assembly.build_context import BuildContext, together
 from sealcluster.images.assembly.containers import Container, find_containers, pull_containers, registry_tree
 from sealcluster.images.builtin.recipe import Recipe
@@ -91,18 +91,11 @@ def _container(
     below = parse_config(json.loads(store.path(python.manifest.config.digest).read_bytes()), str(python.ref))
     rootfs = {"type": "layers", "diff_ids": [f"sha256:{digest}" for digest in (*below.diff_ids, *(layer.digest for layer in added))]}
     config = canonical({"os": "linux", "architecture": arch, "config": _settings(version, python), "rootfs": rootfs})
-    manifest = Manifest(Descriptor(store.put(config), len(config)), (*python.manifest.layers, *added))
+    manifest = Manifest(store.put(config), (*python.manifest.layers, *added))
     types = [_oci_type(layer["mediaType"]) for layer in json.loads(store.path(python.digest).read_bytes())["layers"]]
     types += [LAYER_TYPE] * len(added)
-    document = canonical(
-        {
-            "schemaVersion": 2,
-            "mediaType": MANIFEST_TYPES[0],
-            "config": descriptor(CONFIG_TYPE, manifest.config),
-            "layers": [descriptor(*pair) for pair in zip(types, manifest.layers, strict=True)],
-        }
-    )
-    return Container(name, manifest, MANIFEST_TYPES[0], (Descriptor(store.put(document), len(document)),))
+    document = oci_manifest(manifest.config, [descriptor(*pair) for pair in zip(types, manifest.layers, strict=True)])
+    return Container(name, manifest, MANIFEST_TYPES[0], (store.put(document),))
 
 
 def _oci_type(media_type: str) -> str:

@@ -11,6 +11,7 @@ import zipfile
 from collections.abc import Iterable, Iterator
 from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
+from typing import BinaryIO
 
 from sealcluster.images.assembly.assemble import EXECUTABLE, PLAIN
 from sealcluster.images.errors import ImageCorrupt
@@ -96,21 +97,22 @@ def own_entries(package: Package) -> Iterator[Entry]:
 
 def write_layer(store: ContentStore, entries: Iterable[Entry]) -> Descriptor:
     """Write an uncompressed layer to the store. Blocking."""
-    with store.scratch() as scratch:
-        with scratch.open("wb") as out:
-            tar, directories = TarWriter(out), set()
-            for path, data, mode in entries:
-                for parent in reversed(PurePosixPath(path).parents[:-1]):
-                    if parent not in directories:
-                        directories.add(parent)
-                        tar.directory(str(parent), EXECUTABLE)
-                if data is None:
-                    tar.directory(path, mode)
-                else:
-                    tar.file(path, mode, io.BytesIO(data), 0, len(data))
-            digest = tar.close()
-        store.adopt(scratch, digest, tar.size)
-    return Descriptor(digest, tar.size)
+
+    def write(out: BinaryIO) -> Descriptor:
+        tar, directories = TarWriter(out), set()
+        for path, data, mode in entries:
+            for parent in reversed(PurePosixPath(path).parents[:-1]):
+                if parent not in directories:
+                    directories.add(parent)
+                    tar.directory(str(parent), EXECUTABLE)
+            if data is None:
+                tar.directory(path, mode)
+            else:
+                tar.file(path, mode, io.BytesIO(data), 0, len(data))
+        digest = tar.close()
+        return Descriptor(digest, tar.size)
+
+    return store.write(write)
 
 
 def _is_needed(name: str) -> bool:

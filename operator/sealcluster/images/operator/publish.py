@@ -13,7 +13,7 @@ from sealcluster.core.builtin import Origin
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.ports import Progress, PullAuth
 from sealcluster.images.assembly.archive_writer import StoredImage
-from sealcluster.images.assembly.assemble import LAYER_TYPE, canonical, damaged, descriptor
+from sealcluster.images.assembly.assemble import LAYER_TYPE, canonical, damaged, descriptor, oci_manifest
 from sealcluster.images.assembly.build_context import BuildContext
 from sealcluster.images.digest import hex_of
 from sealcluster.images.errors import ImageAuthFailed, ImageNotFound, UnsupportedImage
@@ -89,15 +89,10 @@ def place_in(registry: str, repository: str, version: str) -> RegistryReference:
 
 def chart_artifact(store: ContentStore, chart: Mapping[str, bytes]) -> StoredImage:
     """Write the artifact that `helm install oci://…` reads to the store. Blocking."""
-    config = _put(store, canonical(yaml_reader.load(chart["Chart.yaml"].decode())[0]))
-    archive = _put(store, packed(chart))
-    manifest = {
-        "schemaVersion": 2,
-        "mediaType": MANIFEST_TYPES[0],
-        "config": descriptor(_CHART_CONFIG, config),
-        "layers": [descriptor(_CHART_LAYER, archive)],
-    }
-    return StoredImage(_put(store, canonical(manifest)), MANIFEST_TYPES[0], dict.fromkeys((config, archive)))
+    config = store.put(canonical(yaml_reader.load(chart["Chart.yaml"].decode())[0]))
+    archive = store.put(packed(chart))
+    manifest = oci_manifest(config, [descriptor(_CHART_LAYER, archive)], _CHART_CONFIG)
+    return StoredImage(store.put(manifest), MANIFEST_TYPES[0], dict.fromkeys((config, archive)))
 
 
 def _container(build: BuildContext, info: ImageInfo) -> StoredImage:
@@ -109,7 +104,7 @@ def _container(build: BuildContext, info: ImageInfo) -> StoredImage:
     document = load_json(build.store.path(info.registry.manifests[0][0]).read_bytes(), info.ref)
     document["layers"] = [_compressed(build, layer) if layer["mediaType"] == LAYER_TYPE else layer for layer in document["layers"]]
     manifest = parse_manifest(document, build.limits, info.ref)
-    return StoredImage(_put(build.store, canonical(document)), MANIFEST_TYPES[0], dict.fromkeys((manifest.config, *manifest.layers)))
+    return StoredImage(build.store.put(canonical(document)), MANIFEST_TYPES[0], dict.fromkeys((manifest.config, *manifest.layers)))
 
 
 def _compressed(build: BuildContext, layer: Mapping[str, object]) -> dict[str, object]:
@@ -122,7 +117,3 @@ def _compressed(build: BuildContext, layer: Mapping[str, object]) -> dict[str, o
             blob = Descriptor(hashlib.file_digest(file, "sha256").hexdigest(), file.tell())
         build.store.adopt(scratch, blob.digest, blob.size)
     return descriptor(f"{LAYER_TYPE}+gzip", blob)
-
-
-def _put(store: ContentStore, data: bytes) -> Descriptor:
-    return Descriptor(store.put(data), len(data))

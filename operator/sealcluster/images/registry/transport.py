@@ -8,8 +8,8 @@ import os
 import re
 import ssl
 import time
-from collections.abc import AsyncIterator, Mapping
-from contextlib import asynccontextmanager, nullcontext
+from collections.abc import AsyncIterator, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager, nullcontext
 from pathlib import Path
 
 import aiohttp
@@ -88,7 +88,7 @@ class Transport:
         allowed = self._settings.allow_local_addresses or is_listed(self.url(login.host, ""), self._settings.plain_http)
         if not allowed and is_local_address(url.host or ""):
             raise _local_address_refused(what, login.host)
-        with _TranslateErrors(what, login.host):
+        with _translated_errors(what, login.host):
             response = await self._send(method, url, login, headers, what, body)
             try:
                 if response.status == 401:
@@ -221,37 +221,31 @@ class Transport:
         return ImageNotFound(f"pulling {what}: {login.host} returned status {status}", remedy="check that this is an image registry")
 
 
-class _TranslateErrors:
+@contextmanager
+def _translated_errors(what: str, host: str) -> Iterator[None]:
     """Converts aiohttp's exceptions into our errors."""
-
-    def __init__(self, what: str, host: str) -> None:
-        self._what = what
-        self._host = host
-
-    def __enter__(self) -> None:
-        """Does nothing."""
-
-    def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
+    try:
+        yield
+    except (aiohttp.ClientError, TimeoutError, ConnectionError) as error:
         if isinstance(error, aiohttp.ClientConnectorError) and isinstance(error.os_error, LocalAddressBlocked):
-            raise _local_address_refused(self._what, error.host) from None
+            raise _local_address_refused(what, error.host) from None
         if isinstance(error, aiohttp.ClientHttpProxyError):
-            raise _proxy_refusal(self._what, self._host, error.status) from None
+            raise _proxy_refusal(what, host, error.status) from None
         if isinstance(error, aiohttp.ClientProxyConnectionError):
-            message = f"pulling {self._what}: the proxy {error.host}:{error.port} cannot be reached: {_cause(error)}"
+            message = f"pulling {what}: the proxy {error.host}:{error.port} cannot be reached: {_cause(error)}"
             raise RegistryUnavailable(message, remedy="check that the proxy runs, and that its URL is right") from None
         if isinstance(error, aiohttp.ClientConnectorCertificateError):
             raise RegistryUntrusted(
-                f"pulling {self._what}: the certificate of {self._host} is not trusted: {error.certificate_error}",
+                f"pulling {what}: the certificate of {host} is not trusted: {error.certificate_error}",
                 remedy=_certificate_remedy(error.certificate_error),
             ) from None
         if isinstance(error, aiohttp.ClientSSLError):
             remedy = worded("if the registry uses plain HTTP, allow it for this host {}; for a mirror, write http://", IN_INSECURE_SETTING)
-            raise RegistryUnavailable(f"pulling {self._what}: the TLS handshake with {self._host} failed", remedy=remedy) from None
+            raise RegistryUnavailable(f"pulling {what}: the TLS handshake with {host} failed", remedy=remedy) from None
         if isinstance(error, aiohttp.InvalidURL):
-            raise ImageCorrupt(f"pulling {self._what}: {self._host} sent an invalid URL") from None
-        if isinstance(error, aiohttp.ClientError | TimeoutError | ConnectionError):
-            cause = "timeout" if isinstance(error, TimeoutError) else _cause(error)
-            raise RegistryUnavailable(f"pulling {self._what}: {self._host}: {cause}") from None
+            raise ImageCorrupt(f"pulling {what}: {host} sent an invalid URL") from None
+        cause = "timeout" if isinstance(error, TimeoutError) else _cause(error)
+        raise RegistryUnavailable(f"pulling {what}: {host}: {cause}") from None
 
 
 def _tls(extra_ca: str) -> ssl.SSLContext:

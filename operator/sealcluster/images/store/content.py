@@ -17,12 +17,13 @@ import errno
 import hashlib
 import os
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import BinaryIO
 
 from sealcluster.images.errors import DigestMismatch, StoreFull
+from sealcluster.images.manifest import Descriptor
 from sealcluster.images.store.leases import Lease, Usage
 
 _CHUNK = 1 << 20
@@ -118,14 +119,22 @@ class ContentStore:
         else:
             path.replace(self.path(digest))
 
-    def put(self, data: bytes) -> str:
-        """Store and protect small content. Returns its digest (hex)."""
+    def put(self, data: bytes) -> Descriptor:
+        """Store and protect small content."""
         digest = hashlib.sha256(data).hexdigest()
         if not self.hold(digest, len(data)):
             with self.scratch() as scratch:
                 scratch.write_bytes(data)
                 self.place(scratch, digest, len(data))
-        return digest
+        return Descriptor(digest, len(data))
+
+    def write(self, writer: Callable[[BinaryIO], Descriptor]) -> Descriptor:
+        """Store and protect what `writer` writes. It must return the digest and the size of that."""
+        with self.scratch() as scratch:
+            with scratch.open("wb") as out:
+                written = writer(out)
+            self.adopt(scratch, written.digest, written.size)
+        return written
 
     def ingest(self, source: BinaryIO, offset: int, size: int, digest: str, what: str) -> None:
         """Copy `size` bytes of a file into the store and verify them."""

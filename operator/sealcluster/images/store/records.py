@@ -7,7 +7,7 @@ import os
 import secrets
 from contextlib import suppress
 
-from sealcluster.core.images import ImageInfo, Part
+from sealcluster.core.images import ImageInfo
 from sealcluster.core.kept_images import describe, parse_description
 from sealcluster.images.digest import is_hex
 from sealcluster.images.store.content import ContentStore
@@ -40,7 +40,7 @@ def load(store: ContentStore, key: str) -> ImageInfo | None:
     except ValueError:
         path.unlink(missing_ok=True)  # corrupted by a crash or by hand; records can be recreated
         return None
-    content = content_of(info)
+    content = (*info.parts, *info.registry.blobs)
     store.lease.hold(store.usage, (part.digest for part in content))
     if not all(store.exists(part.digest, part.size) for part in content):
         return None
@@ -72,8 +72,3 @@ def load_resolution(store: ContentStore, key: str) -> ImageInfo | None:
     except FileNotFoundError:
         return None
     return load(store, key_of(digest)) if is_hex(digest) else None
-
-
-def content_of(info: ImageInfo) -> tuple[Part, ...]:
-    """Return all parts and registry blobs of an image."""
-    return (*info.parts, *info.registry.blobs)
