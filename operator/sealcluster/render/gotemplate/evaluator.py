@@ -5,29 +5,22 @@ from collections.abc import Mapping
 from sealcluster.render.gotemplate.budget import Budget, TemplateError
 from sealcluster.render.gotemplate.functions import FUNCTIONS, Signature
 from sealcluster.render.gotemplate.nodes import (
-    Action,
     Chain,
     Choice,
     Constant,
     Field,
     Function,
     Jump,
-    Nil,
     Node,
     Operand,
     Pipe,
     Range,
-    Text,
     Variable,
 )
 from sealcluster.render.gotemplate.values import NO_VALUE, Value, ValueProblem, display, kind, truth
 
-
-class _Absent:
-    """Marks that there is no value from the previous command of a pipeline. nil would be a value."""
-
-
-_ABSENT = _Absent()
+_ABSENT = object()
+"""Marks that there is no value from the previous command of a pipeline. nil would be a value."""
 
 
 class Evaluator:
@@ -57,11 +50,11 @@ class Evaluator:
         for node in nodes:
             self._budget.step()
             jump = ""
-            if isinstance(node, Text):
-                self._print(node.text)
-            elif isinstance(node, Action):
-                value = self._pipe(node.pipe, dot)
-                if not node.pipe.declares:
+            if isinstance(node, str):
+                self._print(node)
+            elif isinstance(node, Pipe):
+                value = self._pipe(node, dot)
+                if not node.declares:
                     self._print(NO_VALUE if value is None else display(value))
             elif isinstance(node, Choice):
                 jump = self._choice(node, dot)
@@ -91,7 +84,7 @@ class Evaluator:
         for branch in node.branches:
             value = self._pipe(branch.pipe, dot)
             if truth(value):
-                body, inner = branch.body, value if branch.kind == "with" else dot
+                body, inner = branch.body, value if node.kind == "with" else dot
                 break
         jump = self._walk(body, inner)
         self._leave(mark)
@@ -160,7 +153,7 @@ class Evaluator:
             return self._call(head.name, command[1:], dot, piped)
         if len(command) > 1 or piped is not _ABSENT:
             raise ValueProblem("can't give an argument to a non-function")
-        if isinstance(head, Nil):
+        if head == Constant(None):
             raise ValueProblem("nil is not a command")
         return self._operand(head, dot)
 
@@ -176,9 +169,7 @@ class Evaluator:
             value = self._pipe(operand.pipe, dot)
             self._line = line
             return self._path(value, operand.path)
-        if isinstance(operand, Function):
-            return self._call(operand.name, (), dot, _ABSENT)
-        return None
+        return self._call(operand.name, (), dot, _ABSENT)
 
     def _path(self, value: Value, path: tuple[str, ...]) -> Value:
         for name in path:

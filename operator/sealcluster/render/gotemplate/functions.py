@@ -30,23 +30,14 @@ class Signature:
     rest: str = ""
 
 
-def text_of(value: Value) -> str:
-    """Convert a value to text as sprig's string functions do. nil becomes `<nil>`."""
-    return value if isinstance(value, str) else display(value)
-
-
 def _default(_: Budget, fallback: Value, *given: Value) -> Value:
     return given[0] if given and truth(given[0]) else fallback
 
 
-def _eq(budget: Budget, left: Value, *others: Value) -> bool:
+def _eq(_: Budget, left: Value, *others: Value) -> bool:
     if not others:
         raise ValueProblem("missing argument for comparison")
     return any(equal(left, other) for other in others)
-
-
-def _ne(_: Budget, left: Value, right: Value) -> bool:
-    return not equal(left, right)
 
 
 def _len(_: Budget, value: Value) -> int:
@@ -98,7 +89,7 @@ def _quotes(budget: Budget, values: Sequence[Value], mark: Callable[[str], str])
     out: list[str] = []
     for value in values:
         if value is not None:
-            text = text_of(value)
+            text = display(value)
             budget.spend(len(text) + 3)
             out.append(mark(text))
             budget.spend(len(out[-1]) - len(text))
@@ -150,7 +141,7 @@ def _split(budget: Budget, separator: str, text: str) -> dict[str, str]:
 
 def _join(budget: Budget, separator: str, values: Value) -> str:
     items = values if isinstance(values, list | tuple) else [values]
-    texts = [text_of(item) for item in items if item is not None]
+    texts = [display(item) for item in items if item is not None]
     budget.spend(sum(len(text) + len(separator) for text in texts))
     return separator.join(texts)
 
@@ -171,14 +162,6 @@ def _by_char(text: str, change: Callable[[str], str]) -> str:
     return "".join(changed if len(changed := change(char)) == 1 else char for char in text)
 
 
-def _ordered(compare: Callable[[Value, Value], bool]) -> Callable[..., Value]:
-    return lambda _, left, right: compare(left, right)
-
-
-def _semver_compare(_: Budget, constraint: str, version: str) -> bool:
-    return satisfies(constraint, version)
-
-
 _TEXT = ("string",)
 _TWO = ("string", "string")
 
@@ -188,11 +171,11 @@ FUNCTIONS: Mapping[str, Signature] = {
     "or": Signature(lambda _, *values: values[-1], ("any",), "any"),
     "not": Signature(lambda _, value: not truth(value), ("any",)),
     "eq": Signature(_eq, ("any",), "any"),
-    "ne": Signature(_ne, ("any", "any")),
-    "lt": Signature(_ordered(less), ("any", "any")),
-    "le": Signature(_ordered(lambda left, right: not less(right, left)), ("any", "any")),
-    "gt": Signature(_ordered(lambda left, right: less(right, left)), ("any", "any")),
-    "ge": Signature(_ordered(lambda left, right: not less(left, right)), ("any", "any")),
+    "ne": Signature(lambda _, left, right: not equal(left, right), ("any", "any")),
+    "lt": Signature(lambda _, left, right: less(left, right), ("any", "any")),
+    "le": Signature(lambda _, left, right: not less(right, left), ("any", "any")),
+    "gt": Signature(lambda _, left, right: less(right, left), ("any", "any")),
+    "ge": Signature(lambda _, left, right: not less(left, right), ("any", "any")),
     "len": Signature(_len, ("any",)),
     "index": Signature(_index, ("any",), "any"),
     "printf": Signature(printf, _TEXT, "any"),
@@ -203,7 +186,7 @@ FUNCTIONS: Mapping[str, Signature] = {
     "contains": Signature(lambda _, part, text: part in text, _TWO),
     "hasPrefix": Signature(lambda _, part, text: text.startswith(part), _TWO),
     "hasSuffix": Signature(lambda _, part, text: text.endswith(part), _TWO),
-    "semverCompare": Signature(_semver_compare, _TWO),
+    "semverCompare": Signature(lambda _, constraint, version: satisfies(constraint, version), _TWO),
     "trim": Signature(lambda _, text: text.strip(_BLANK), _TEXT),
     "trimPrefix": Signature(lambda _, part, text: text.removeprefix(part), _TWO),
     "trimSuffix": Signature(lambda _, part, text: text.removesuffix(part), _TWO),
@@ -214,7 +197,7 @@ FUNCTIONS: Mapping[str, Signature] = {
     "squote": Signature(_squote, (), "any"),
     "indent": Signature(_indent, ("int", "string")),
     "nindent": Signature(_nindent, ("int", "string")),
-    "toString": Signature(lambda _, value: text_of(value), ("any",)),
+    "toString": Signature(lambda _, value: display(value), ("any",)),
     "int": Signature(_int, ("any",)),
     "atoi": Signature(_atoi, _TEXT),
     "split": Signature(_split, _TWO),

@@ -6,21 +6,11 @@ from collections.abc import Generator, Iterator
 from dataclasses import dataclass
 
 from sealcluster.render.gotemplate.budget import TemplateError
+from sealcluster.render.gotemplate.values import ESCAPES
 
 _SPACE = " \t\r\n"
 _WORD = re.compile(r"\w+")
 _NUMBER = re.compile(r"[+-]?\.?\w+")
-_ESCAPES = {
-    "a": "\a",
-    "b": "\b",
-    "f": "\f",
-    "n": "\n",
-    "r": "\r",
-    "t": "\t",
-    "v": "\v",
-    "\\": "\\",
-    '"': '"',
-}
 _NUMERIC_ESCAPE = re.compile(r"x[0-9a-fA-F]{2}|u[0-9a-fA-F]{4}|U[0-9a-fA-F]{8}")
 _TERMINATORS = ".,|:)("
 MAX_INT = 2**63 - 1
@@ -199,9 +189,9 @@ class Lexer:
 
     def _escape(self) -> str:
         char = self._char()
-        if char in _ESCAPES and char:
+        if char in ESCAPES:
             self._at += 1
-            return _ESCAPES[char]
+            return ESCAPES[char]
         match = _NUMERIC_ESCAPE.match(self._source, self._at)
         if match is None:
             raise self._fail(f"unsupported escape \\{char} in string")

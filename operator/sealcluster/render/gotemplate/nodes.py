@@ -7,14 +7,9 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Constant:
-    """A literal: string, integer, boolean."""
+    """A literal: string, integer, boolean, or None for `nil`."""
 
-    value: str | int | bool
-
-
-@dataclass(frozen=True, slots=True)
-class Nil:
-    """The literal `nil`."""
+    value: str | int | bool | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +42,7 @@ class Chain:
     path: tuple[str, ...]
 
 
-Operand = Constant | Nil | Field | Variable | Function | Chain
+Operand = Constant | Field | Variable | Function | Chain
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,24 +56,9 @@ class Pipe:
 
 
 @dataclass(frozen=True, slots=True)
-class Text:
-    """Text outside of the braces."""
-
-    text: str
-
-
-@dataclass(frozen=True, slots=True)
-class Action:
-    """A pipeline whose value is output, unless it only sets a variable."""
-
-    pipe: Pipe
-
-
-@dataclass(frozen=True, slots=True)
 class Branch:
     """One arm of an if or with."""
 
-    kind: str
     pipe: Pipe
     body: tuple[Node, ...]
 
@@ -87,6 +67,7 @@ class Branch:
 class Choice:
     """if / else if / else, with / else with / else."""
 
+    kind: str
     branches: tuple[Branch, ...]
     otherwise: tuple[Node, ...]
 
@@ -105,7 +86,7 @@ class Jump:
     """`break` or `continue`."""
 
     kind: str
-    line: int
 
 
-Node = Text | Action | Choice | Range | Jump
+Node = str | Pipe | Choice | Range | Jump
+"""A string is text outside of the braces. The value of a pipeline is output, unless it only sets a variable."""

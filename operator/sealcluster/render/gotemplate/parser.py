@@ -5,7 +5,6 @@ from collections.abc import Collection, Iterator
 from sealcluster.render.gotemplate.budget import WORDS, TemplateError
 from sealcluster.render.gotemplate.lexer import Kind, Lexer, Token
 from sealcluster.render.gotemplate.nodes import (
-    Action,
     Branch,
     Chain,
     Choice,
@@ -13,18 +12,15 @@ from sealcluster.render.gotemplate.nodes import (
     Field,
     Function,
     Jump,
-    Nil,
     Node,
     Operand,
     Pipe,
     Range,
-    Text,
     Variable,
 )
 
 MAX_DEPTH = 48  # blocks and parentheses together; each level needs a few Python stack frames
 _UNSUPPORTED = ("define", "template", "block")
-_NOT_EXECUTABLE = (Constant, Nil)
 _PIPE_END = (Kind.CLOSE, Kind.RIGHT)
 
 
@@ -86,11 +82,11 @@ class Parser:
             if token.kind is Kind.END:
                 return tuple(nodes), token
             if token.kind is Kind.TEXT:
-                nodes.append(Text(token.text))
+                nodes.append(token.text)
                 continue
             word = self._next
             if word.kind is not Kind.WORD:
-                nodes.append(Action(self._pipe("command", Kind.CLOSE)))
+                nodes.append(self._pipe("command", Kind.CLOSE))
             elif word.text in ("else", "end"):
                 return tuple(nodes), self._advance()
             else:
@@ -106,10 +102,10 @@ class Parser:
                 raise self._fail(f"{word.text} outside of range")
             self._advance()
             self._close(word.text)
-            return Jump(word.text, word.line)
+            return Jump(word.text)
         if word.text in _UNSUPPORTED:
             raise self._fail(f"{word.text!a} is not supported in cluster images")
-        return Action(self._pipe("command", Kind.CLOSE))
+        return self._pipe("command", Kind.CLOSE)
 
     def _close(self, what: str) -> None:
         if self._next.kind is not Kind.CLOSE:
@@ -125,7 +121,6 @@ class Parser:
 
     def _choice(self, kind: str, line: int) -> Choice:
         mark = len(self._scope)
-        opened = kind
         branches: list[Branch] = []
         self._enter(line)
         while True:
@@ -133,20 +128,20 @@ class Parser:
             inner = len(self._scope)
             body, end = self._body()
             self._leave(inner)
-            branches.append(Branch(kind, pipe, body))
+            branches.append(Branch(pipe, body))
             if end.kind is Kind.END or end.text == "end":
                 otherwise: tuple[Node, ...] = ()
                 break
-            if self._next.kind is Kind.WORD and self._next.text == opened:
-                kind = self._advance().text
+            if self._next.kind is Kind.WORD and self._next.text == kind:
+                self._advance()
                 continue
             self._close("else")
             otherwise, end = self._body()
             break
-        self._expect_end(end, opened, line)
+        self._expect_end(end, kind, line)
         self._leave(mark)
         self._depth -= 1
-        return Choice(tuple(branches), otherwise)
+        return Choice(kind, tuple(branches), otherwise)
 
     def _range(self, line: int) -> Range:
         mark = len(self._scope)
@@ -209,7 +204,7 @@ class Parser:
                 problem = f"missing value for {context}" if not commands else "empty command in pipeline"
                 raise self._fail(problem)
             head = command[0]
-            if commands and (isinstance(head, _NOT_EXECUTABLE) or head == Field(())):
+            if commands and (isinstance(head, Constant) or head == Field(())):
                 raise self._fail(f"non executable command in pipeline stage {len(commands) + 1}")
             commands.append(command)
             if self._next.kind is Kind.PIPE:
@@ -261,7 +256,7 @@ class Parser:
         if token.kind is Kind.NUMBER:
             return Constant(token.number)
         if token.kind is Kind.WORD:
-            return Nil() if token.text == "nil" else Constant(token.text == "true")
+            return Constant(None) if token.text == "nil" else Constant(token.text == "true")
         raise self._fail(f"unexpected {token.text[:40]!a}", token.line)
 
     def _path(self) -> tuple[str, ...]:

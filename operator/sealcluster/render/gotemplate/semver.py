@@ -7,35 +7,21 @@ from dataclasses import dataclass
 from sealcluster.render.gotemplate.values import ValueProblem
 
 MAX_LENGTH = 256
-_OPERATOR = re.compile(r"=>|=<|>=|<=|!=|~>|=|>|<|~|\^|")
 _IDENTIFIERS = r"[0-9A-Za-z-]+(?:\.[0-9A-Za-z-]+)*"
 _PARTIAL = rf"v?([0-9]+|[xX*])(?:\.([0-9]+|[xX*]))?(?:\.([0-9]+|[xX*]))?(?:-({_IDENTIFIERS}))?(?:\+{_IDENTIFIERS})?"
-_PARTIAL_RE = re.compile(_PARTIAL)
 _VERSION = re.compile(rf"v?([0-9]+)(?:\.([0-9]+))?(?:\.([0-9]+))?(?:-({_IDENTIFIERS}))?(?:\+{_IDENTIFIERS})?")
 _SPACES = " \t\n\f\r"
+_CONDITION = re.compile(rf"[{_SPACES}]*+(=>|=<|>=|<=|!=|~>|=|>|<|~|\^|)[{_SPACES}]*{_PARTIAL}")
+_SEPARATOR = re.compile(rf"[{_SPACES}]*,|[{_SPACES}]+")
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, order=True)
 class Version:
-    """A version. Build metadata are ignored."""
+    """A version. Its fields stand in the order in which they are compared. Build metadata are ignored."""
 
-    numbers: tuple[int, int, int]
-    pre: str = ""
-
-    def compare(self, other: "Version") -> int:
-        """Return -1, 0 or 1 as this version is lower, equal or higher."""
-        if self.numbers != other.numbers:
-            return -1 if self.numbers < other.numbers else 1
-        if self.pre == other.pre:
-            return 0
-        if not self.pre or not other.pre:
-            return -1 if self.pre else 1
-        return _compare_pre(self.pre, other.pre)
-
-
-def _compare_pre(left: str, right: str) -> int:
-    parts = [_pre_key(text) for text in left.split(".")], [_pre_key(text) for text in right.split(".")]
-    return (parts[0] > parts[1]) - (parts[0] < parts[1])
+    numbers: tuple[int, ...]
+    is_release: bool
+    pre: tuple[tuple[int, int, str], ...]
 
 
 def _pre_key(part: str) -> tuple[int, int, str]:
@@ -80,7 +66,7 @@ def _version(numbers: list[str], pre: str) -> Version:
     values = [int(number) for number in numbers]
     if max(values) >= 2**64:
         raise ValueProblem("a version number overflows 64 bits")
-    return Version((values[0], values[1], values[2]), pre)
+    return Version(tuple(values), is_release=not pre, pre=tuple(_pre_key(part) for part in pre.split(".") if part))
 
 
 _RANGE = re.compile(rf"({_PARTIAL})[ \t]+-[ \t]+({_PARTIAL})")
@@ -93,36 +79,22 @@ def _rewrite_ranges(text: str) -> str:
 
 def _conditions(text: str) -> list[_Condition]:
     conditions: list[_Condition] = []
-    at = _skip(text, 0)
-    while True:
-        operator = _OPERATOR.match(text, at)
-        if operator is None:
-            raise ValueProblem("improper version constraint")
-        match = _PARTIAL_RE.match(text, _skip(text, operator.end()))
-        if match is None:
-            raise ValueProblem("improper version constraint")
-        conditions.append(_condition(operator.group(), match))
-        at = _skip(text, match.end())
-        separated = at > match.end()
-        if at == len(text):
+    at, end = 0, len(text.rstrip(_SPACES))
+    while match := _CONDITION.match(text, at):
+        conditions.append(_condition(match))
+        if match.end() == end:
             return conditions
-        if text[at] == ",":
-            at, separated = _skip(text, at + 1), True
-        if not separated:
-            raise ValueProblem("improper version constraint")
+        separator = _SEPARATOR.match(text, match.end())
+        if separator is None:
+            break
+        at = separator.end()
+    raise ValueProblem("improper version constraint")
 
 
-def _skip(text: str, at: int) -> int:
-    while at < len(text) and text[at] in _SPACES:
-        at += 1
-    return at
-
-
-def _condition(operator: str, match: re.Match[str]) -> _Condition:
-    pre = match[4] or ""
-    parts = [match[1], match[2], match[3]]
+def _condition(match: re.Match[str]) -> _Condition:
+    operator, *parts, pre = match.groups(default="")
     for index, wild in enumerate(("major", "minor", "patch")):
-        if parts[index] in (None, "x", "X", "*"):
+        if parts[index] in ("", "x", "X", "*"):
             numbers = [*parts[:index], *["0"] * (3 - index)]
             return _Condition(operator, _version(numbers, pre), wild)
     return _Condition(operator, _version(parts, pre), "")
@@ -130,7 +102,7 @@ def _condition(operator: str, match: re.Match[str]) -> _Condition:
 
 def _tilde(version: Version, condition: _Condition) -> bool:
     wanted = condition.version
-    if version.compare(wanted) < 0:
+    if version < wanted:
         return False
     if wanted.numbers == (0, 0, 0) and condition.wild not in ("minor", "patch"):
         return True
@@ -140,13 +112,13 @@ def _tilde(version: Version, condition: _Condition) -> bool:
 
 
 def _equal(version: Version, condition: _Condition) -> bool:
-    return _tilde(version, condition) if condition.wild else version.compare(condition.version) == 0
+    return _tilde(version, condition) if condition.wild else version == condition.version
 
 
 def _not_equal(version: Version, condition: _Condition) -> bool:
     wanted = condition.version
     if not condition.wild:
-        return version.compare(wanted) != 0
+        return version != wanted
     if version.numbers[0] != wanted.numbers[0]:
         return True
     if condition.wild == "minor":
@@ -155,7 +127,7 @@ def _not_equal(version: Version, condition: _Condition) -> bool:
         return True
     if condition.wild == "patch":
         return version.pre != wanted.pre
-    return version.compare(wanted) != 0
+    return version != wanted
 
 
 def _greater(version: Version, condition: _Condition) -> bool:
@@ -166,21 +138,21 @@ def _greater(version: Version, condition: _Condition) -> bool:
         return False
     if condition.wild == "patch":
         return version.numbers[1] > wanted.numbers[1]
-    return version.compare(wanted) > 0
+    return version > wanted
 
 
 def _less(version: Version, condition: _Condition) -> bool:
-    return version.compare(condition.version) < 0
+    return version < condition.version
 
 
 def _at_least(version: Version, condition: _Condition) -> bool:
-    return version.compare(condition.version) >= 0
+    return version >= condition.version
 
 
 def _at_most(version: Version, condition: _Condition) -> bool:
     wanted = condition.version
     if not condition.wild:
-        return version.compare(wanted) <= 0
+        return version <= wanted
     if version.numbers[0] != wanted.numbers[0]:
         return version.numbers[0] < wanted.numbers[0]
     return condition.wild == "minor" or version.numbers[1] <= wanted.numbers[1]
@@ -188,7 +160,7 @@ def _at_most(version: Version, condition: _Condition) -> bool:
 
 def _caret(version: Version, condition: _Condition) -> bool:
     wanted = condition.version
-    if version.compare(wanted) < 0:
+    if version < wanted:
         return False
     (major, minor, patch), (v_major, v_minor, v_patch) = wanted.numbers, version.numbers
     if major > 0 or condition.wild == "minor":

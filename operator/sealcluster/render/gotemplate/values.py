@@ -84,17 +84,19 @@ def quote(text: str) -> str:
     return '"' + "".join(_quoted_char(char) for char in text) + '"'
 
 
-_QUOTED = {
-    "\a": "\\a",
-    "\b": "\\b",
-    "\f": "\\f",
-    "\n": "\\n",
-    "\r": "\\r",
-    "\t": "\\t",
-    "\v": "\\v",
-    "\\": "\\\\",
-    '"': '\\"',
+ESCAPES = {
+    "a": "\a",
+    "b": "\b",
+    "f": "\f",
+    "n": "\n",
+    "r": "\r",
+    "t": "\t",
+    "v": "\v",
+    "\\": "\\",
+    '"': '"',
 }
+"""What a character after a backslash means in a Go string."""
+_QUOTED = {char: f"\\{letter}" for letter, char in ESCAPES.items()}
 
 
 def _quoted_char(char: str) -> str:
