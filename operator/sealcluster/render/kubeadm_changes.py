@@ -10,10 +10,10 @@ from typing import Any
 from sealcluster.core.inspection import COMPONENTS, HIDDEN, Change, HostInspection, shown
 from sealcluster.render import foreign_cluster as foreign
 from sealcluster.render.clusterfile import generated
-from sealcluster.render.foreign_cluster import Document, StaticPod, section
+from sealcluster.render.foreign_cluster import Document, StaticPod
 from sealcluster.render.kubeadm.documents import init_documents
 from sealcluster.render.kubeadm.inputs import ClusterInputs, NodeInputs
-from sealcluster.render.kubeadm.merge import merge
+from sealcluster.render.kubeadm.merge import leaves, merge
 
 _CLUSTER: generated.Defaults = {
     "imageRepository": ("registry.k8s.io",),
@@ -68,8 +68,8 @@ def kubelet_changes(inspection: HostInspection, shared: Document, then: Document
     The spec decides about the value of all hosts. It does not answer for a value that only this host has. Raises FieldError.
     """
     now = foreign.mapping(inspection.kubelet_config, "the kubelet's config.yaml") or shared
-    own, common = _leaves(now), _leaves(shared or now)
-    chosen = {name: value for name, value in _leaves(then.inputs.user_documents.kubelet).items() if own.get(name) == common.get(name)}
+    own, common = dict(leaves(now)), dict(leaves(shared or now))
+    chosen = {name: value for name, value in leaves(then.inputs.user_documents.kubelet) if own.get(name) == common.get(name)}
     chosen.pop("cgroupDriver", None)  # it must be that of the image's containerd
     yield from _changes("kubelet", now, then.kubelet, chosen, {**foreign.kubelet_defaults(inspection), **_KUBELET})
 
@@ -116,14 +116,7 @@ def _volume_changes(name: str, now: StaticPod, written: StaticPod, stored: Docum
 
 def _changes(area: str, now: Document, then: Document, chosen: Mapping[str, Any], defaults: generated.Defaults) -> Iterator[Change]:
     """Yield the values of a document that somebody has set, and that would be changed or lost."""
-    would, decided = _leaves(then), _leaves(chosen)
-    for name, value in _leaves(generated.changed_settings(foreign.without_unset(now), defaults)).items():
+    would, decided = dict(leaves(then)), dict(leaves(chosen))
+    for name, value in dict(leaves(generated.changed_settings(foreign.without_unset(now), defaults))).items():
         if value != would.get(name) and name.rpartition(".")[2] not in _NOT_SETTINGS and ".extraArgs." not in name:
             yield Change(f"{area}/{name}", shown(value), shown(would.get(name)), asked=name in decided)
-
-
-def _leaves(document: Mapping[str, Any], path: str = "") -> dict[str, Any]:
-    found: dict[str, Any] = {}
-    for name, value in document.items():
-        found |= _leaves(section(document, name), f"{path}{name}.") if isinstance(value, dict) else {f"{path}{name}": value}
-    return found

@@ -6,8 +6,10 @@ fields into Kubernetes versions that no longer have them.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import Any
+
+from sealcluster.render.kubeadm.merge import leaves
 
 MIN_MATCHES = 12
 """A document with this many of the defaults is generated. A person who sets a few of them means it."""
@@ -178,7 +180,7 @@ TIMEOUTS = {
 
 def is_generated(document: Mapping[str, Any], defaults: Defaults) -> bool:
     """Return True if the document has so many of the defaults that a program wrote it."""
-    return sum(value in defaults.get(path, ()) for path, value in _settings(document, "")) >= MIN_MATCHES
+    return sum(value in defaults.get(path, ()) for path, value in leaves(document)) >= MIN_MATCHES
 
 
 def changed_settings(document: Mapping[str, Any], defaults: Defaults, path: str = "") -> dict[str, Any]:
@@ -198,11 +200,3 @@ def changed_settings(document: Mapping[str, Any], defaults: Defaults, path: str 
 def distinct(entries: list[Any]) -> list[Any]:
     """Return each entry once. sealos appends its lists to themselves."""
     return list({repr(entry): entry for entry in entries}.values())
-
-
-def _settings(document: Mapping[str, Any], path: str) -> Iterator[tuple[str, Any]]:
-    for name, value in document.items():
-        if isinstance(value, Mapping):
-            yield from _settings(value, f"{path}{name}.")
-        else:
-            yield f"{path}{name}", value

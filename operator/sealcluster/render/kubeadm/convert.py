@@ -146,39 +146,27 @@ def write_documents(read: Mapping[str, dict[str, Any]], minor: int) -> dict[str,
     """Return documents in the API version of `minor`, with apiVersion and kind. Does not change its input."""
     written = {key: copy.deepcopy(document) for key, document in read.items()}
     if minor < V1BETA4_MINOR:
-        _downgrade(written)
-    else:
-        for document in written.values():
-            _sort_flags(document)
+        _downgrade_timeouts(written)
+    _write_flags(written, minor)
     return {key: {"apiVersion": api_version(minor), "kind": KINDS[key], **document} for key, document in written.items()}
 
 
-def _downgrade(written: dict[str, dict[str, Any]]) -> None:
+def _downgrade_timeouts(written: dict[str, dict[str, Any]]) -> None:
     init = written.get("init", {}).pop("timeouts", {})
     join = written.get("join", {}).pop("timeouts", {})
     if "cluster" in written and "controlPlaneComponentHealthCheck" in init:
         written["cluster"].setdefault("apiServer", {})["timeoutForControlPlane"] = init["controlPlaneComponentHealthCheck"]
     if "discovery" in join:
         written["join"].setdefault("discovery", {})["timeout"] = join["discovery"]
-    for document in written.values():
-        _flags_to_maps(document)
 
 
-def _flags_to_maps(node: Any) -> None:
-    if not isinstance(node, dict):
-        return
-    for key, value in node.items():
-        if key in ("extraArgs", "kubeletExtraArgs") and isinstance(value, list):
-            node[key] = {entry["name"]: entry["value"] for entry in value}
-        else:
-            _flags_to_maps(value)
-
-
-def _sort_flags(node: Any) -> None:
-    if not isinstance(node, dict):
-        return
-    for key, value in node.items():
-        if key in ("extraArgs", "kubeletExtraArgs"):
-            value.sort(key=lambda entry: entry["name"])  # stable, so repeated flags keep their order
-        else:
-            _sort_flags(value)
+def _write_flags(section: dict[str, Any], minor: int) -> None:
+    """Bring all flags below a section into the form of this version: a map for v1beta3, a sorted list for v1beta4."""
+    for key, value in section.items():
+        if isinstance(value, dict):
+            _write_flags(value, minor)
+        elif key in ("extraArgs", "kubeletExtraArgs") and isinstance(value, list):
+            if minor < V1BETA4_MINOR:
+                section[key] = {entry["name"]: entry["value"] for entry in value}
+            else:
+                value.sort(key=lambda entry: entry["name"])  # stable, so repeated flags keep their order

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from sealcluster.core.objects import field_at
 from sealcluster.core.ops import DISCOVERY_FILE
 from sealcluster.render.kubeadm.defaults import api_server_sans, go_duration
 from sealcluster.render.kubeadm.inputs import V1BETA4_MINOR, ClusterInputs, Discovery, FieldError, NodeInputs
@@ -14,35 +15,33 @@ from sealcluster.render.kubeadm.merge import merge, union
 
 CERTIFICATES_DIRECTORY = "/etc/kubernetes/pki"
 
+_OWN_TOKENS = "tokens are created for each join and must not be in the spec"
+_NO_KEY = "certificates are copied to control-plane hosts directly, no key is needed"
+_NO_DRY_RUN = "a dry run is `sealcluster plan`"
 _UNSUPPORTED = {
-    "init": ("bootstrapTokens", "certificateKey", "dryRun"),
-    "join": ("dryRun", "controlPlane.certificateKey", "discovery.tlsBootstrapToken", "discovery.bootstrapToken", "discovery.file"),
-    "cluster": ("etcd.external",),
-}
-_REASONS = {
-    "bootstrapTokens": "tokens are created for each join and must not be in the spec",
-    "certificateKey": "certificates are copied to control-plane hosts directly, no key is needed",
-    "controlPlane.certificateKey": "certificates are copied to control-plane hosts directly, no key is needed",
-    "discovery.tlsBootstrapToken": "tokens are created for each join and must not be in the spec",
-    "discovery.bootstrapToken": "tokens are created for each join and must not be in the spec",
-    "discovery.file": "a joining host finds the cluster by a token of its own",
-    "dryRun": "a dry run is `sealcluster plan`",
-    "etcd.external": "external etcd is not supported",
+    "init.bootstrapTokens": _OWN_TOKENS,
+    "init.certificateKey": _NO_KEY,
+    "init.dryRun": _NO_DRY_RUN,
+    "join.dryRun": _NO_DRY_RUN,
+    "join.controlPlane.certificateKey": _NO_KEY,
+    "join.discovery.tlsBootstrapToken": _OWN_TOKENS,
+    "join.discovery.bootstrapToken": _OWN_TOKENS,
+    "join.discovery.file": "a joining host finds the cluster by a token of its own",
+    "cluster.etcd.external": "external etcd is not supported",
 }
 
 
 def reject_unsupported(read: dict[str, dict[str, Any]], where: str) -> None:
     """Raise FieldError for fields that no document may contain: tokens, keys and unsupported features."""
-    for key, paths in _UNSUPPORTED.items():
-        for path in paths:
-            if _get(read[key], path) is not None:
-                raise FieldError(f"{where}.{key}.{path}", f"must not be set: {_REASONS[path]}")
+    for path, why in _UNSUPPORTED.items():
+        if field_at(read, *path.split(".")) is not None:
+            raise FieldError(f"{where}.{path}", f"must not be set: {why}")
 
 
 def enforce_cluster(document: dict[str, Any], user: dict[str, Any], cluster: ClusterInputs) -> dict[str, Any]:
     """Return the ClusterConfiguration with the enforced values."""
     enforced: dict[str, Any] = {
-        "kubernetesVersion": _with_v(cluster.kubernetes_version),
+        "kubernetesVersion": f"v{cluster.kubernetes_version.removeprefix('v')}",
         "controlPlaneEndpoint": cluster.endpoint,
         "certificatesDir": CERTIFICATES_DIRECTORY,
         "networking": {
@@ -145,15 +144,3 @@ def _control_plane_taints(minor: int) -> list[dict[str, str]]:
     if minor >= 24:
         keys.append("node-role.kubernetes.io/control-plane")
     return [{"key": key, "effect": "NoSchedule"} for key in keys]
-
-
-def _with_v(version: str) -> str:
-    return version if version.startswith("v") else f"v{version}"
-
-
-def _get(document: Any, path: str) -> Any:
-    for name in path.split("."):
-        if not isinstance(document, dict):
-            return None
-        document = document.get(name)
-    return document

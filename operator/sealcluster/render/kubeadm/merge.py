@@ -6,7 +6,7 @@ sealos appends all lists, so flags, volumes and names appear twice. Here, a late
 from __future__ import annotations
 
 import copy
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 _SETS = ("certSANs", "serverCertSANs", "peerCertSANs", "ignorePreflightErrors", "skipPhases", "excludeCIDRs")
@@ -20,6 +20,15 @@ def merge(base: Mapping[str, Any], over: Mapping[str, Any]) -> dict[str, Any]:
     for key, value in over.items():
         merged[key] = _merge_value(key, merged.get(key), copy.deepcopy(value))
     return merged
+
+
+def leaves(document: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, Any]]:
+    """Yield each value that is no map, with its dotted path."""
+    for name, value in document.items():
+        if isinstance(value, Mapping):
+            yield from leaves(value, f"{path}{name}.")
+        else:
+            yield f"{path}{name}", value
 
 
 def union(*lists: Iterable[Any]) -> list[Any]:

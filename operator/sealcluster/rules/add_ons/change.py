@@ -21,6 +21,7 @@ from sealcluster.core.objects import (
     printable,
     uid_of,
 )
+from sealcluster.render.kubeadm.merge import leaves
 from sealcluster.render.manifests import defined_apis
 from sealcluster.rules.add_ons.deletion import (
     Deletion,
@@ -245,10 +246,5 @@ def _reset_fields(found: Object, manifest: Object) -> tuple[str, ...]:
     return tuple(path for path in changed if not path.startswith(("metadata.", "status.")))
 
 
-def _leaves(values: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
-    """Yield the path and the content of everything in nested maps that is no map."""
-    for key, value in values.items():
-        if isinstance(value, Mapping):
-            yield from _leaves(value, f"{prefix}{key}.")
-        else:
-            yield printable(f"{prefix}{key}"), value
+def _leaves(values: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
+    return ((printable(path), value) for path, value in leaves(values))
