@@ -31,7 +31,8 @@ class Channel(asyncssh.SSHClientSession[bytes]):
         self._changed = asyncio.Event()
         self._writable = asyncio.Event()
         self._writable.set()
-        self._closed = False
+        self.closed = False
+        """Whether the command has ended or the connection is lost."""
         self._aborted = False
         self._excess = False
         self._paced = False
@@ -82,7 +83,6 @@ class Channel(asyncssh.SSHClientSession[bytes]):
 
     def exit_signal_received(self, signal: str, core_dumped: bool, msg: str, lang: str) -> None:
         """Called when a signal killed the command."""
-        del core_dumped, msg, lang
         self.stderr += f"killed by signal {signal}\n".encode()
         self.rc = -1
 
@@ -96,17 +96,11 @@ class Channel(asyncssh.SSHClientSession[bytes]):
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Called when the channel closed, either after the command's end or because the connection broke."""
-        del exc
-        self._closed = True
+        self.closed = True
         self._changed.set()
         self._writable.set()
 
     # Methods for callers ----------------------------------------------------------------------------------------------------------
-
-    @property
-    def closed(self) -> bool:
-        """Whether the command has ended or the connection is lost."""
-        return self._closed
 
     async def write(self, data: bytes) -> None:
         """Send input; waits while the send buffer is full. Drops input for a command that has ended: its exit code tells the reason."""
@@ -116,7 +110,7 @@ class Channel(asyncssh.SSHClientSession[bytes]):
 
     def send(self, data: bytes) -> None:
         """Send input as `write` does, but without waiting."""
-        if not self._closed and self._chan is not None:
+        if not self.closed and self._chan is not None:
             try:
                 self._chan.write(data)
             except (BrokenPipeError, OSError):
@@ -124,7 +118,7 @@ class Channel(asyncssh.SSHClientSession[bytes]):
 
     def end_input(self) -> None:
         """Send end-of-file."""
-        if not self._closed and self._chan is not None:
+        if not self.closed and self._chan is not None:
             try:
                 self._chan.write_eof()
             except (BrokenPipeError, OSError):
@@ -139,7 +133,7 @@ class Channel(asyncssh.SSHClientSession[bytes]):
                     line = bytes(self._out[self._read : at])
                     self._read = at + 1
                     return line
-            if self._closed:
+            if self.closed:
                 return None
             self._changed.clear()
             await self._changed.wait()
@@ -157,7 +151,7 @@ class Channel(asyncssh.SSHClientSession[bytes]):
                 if self._chan is not None:
                     self._chan.resume_reading()
                 yield block
-            elif self._closed:
+            elif self.closed:
                 return
             else:
                 self._changed.clear()
@@ -169,13 +163,13 @@ class Channel(asyncssh.SSHClientSession[bytes]):
 
     async def wait_before_start(self, condition: Callable[[], bool]) -> None:
         """Wait until the condition is true, the script starts, or the command ends."""
-        while not self._closed and self.started_at is None and not condition():
+        while not self.closed and self.started_at is None and not condition():
             self._changed.clear()
             await self._changed.wait()
 
     async def wait_until_closed(self) -> None:
         """Wait until the channel is closed. Raises TooMuchOutput."""
-        while not self._closed:
+        while not self.closed:
             self._changed.clear()
             await self._changed.wait()
         if self._excess:

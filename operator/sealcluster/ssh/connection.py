@@ -21,10 +21,8 @@ from sealcluster.ssh.command import Become, Command, compose, compose_spare, scr
 from sealcluster.ssh.errors import (
     LINK_ERRORS,
     connection_lost,
-    no_shell,
-    other_user_wanted,
+    not_started,
     output_limit_exceeded,
-    password_expired,
     sudo_refused,
     unreachable,
 )
@@ -96,11 +94,6 @@ class Connection:
         """`host_key` of each jump host, beginning with the one next to the host."""
         return (self._bastion.host_key, *self._bastion.bastion_keys) if self._bastion is not None else ()
 
-    @property
-    def alive(self) -> bool:
-        """Whether the connection is open."""
-        return self.link.alive
-
     async def close(self) -> None:
         """Close for good."""
         self.spares.discard()
@@ -131,13 +124,10 @@ class Connection:
             finally:
                 sending.cancel()
                 await asyncio.gather(sending, return_exceptions=True)
-        return self._finished(channel, channel.output(), sent, doing)
-
-    def _finished(self, channel: Channel, stdout: bytes, sent: float, doing: str) -> Output:
         self.require_started(channel, doing)
         if channel.rc is None:
             raise connection_lost(self.name, doing)
-        return Output(channel.rc, stdout, self.stderr_of(channel), sent, channel.started_at or sent)
+        return Output(channel.rc, channel.output(), self.stderr_of(channel), sent, channel.started_at or sent)
 
     def stderr_of(self, channel: Channel) -> str:
         """The end of the command's standard error, without secrets."""
@@ -151,12 +141,7 @@ class Connection:
         if channel.rc is None:
             raise connection_lost(self.name, doing)
         output = (self.stderr_of(channel).strip() or self.redact(decode_log(channel.noise())).strip())[-2000:]
-        for explain in (other_user_wanted, password_expired):
-            if (refusal := explain(self.name, self._user, channel.rc, output)) is not None:
-                raise refusal
-        if self._become.sudo:
-            raise sudo_refused(self.name, self._user, channel.rc, output)
-        raise no_shell(self.name, self._user, channel.rc, output)
+        raise not_started(self.name, self._user, channel.rc, output, with_sudo=self._become.sudo)
 
     @asynccontextmanager
     async def open(self, script: str, *, within: float, doing: str, size: int | None = None) -> AsyncIterator[Channel]:

@@ -102,66 +102,32 @@ def forwarding_failure(host: str, where: str, error: Exception) -> SealError | C
 
 
 def sudo_refused(host: str, user: str, rc: int, output: str) -> TerminalError:
-    """The login succeeded, but sudo failed."""
+    """Return the error for a user who logged in, but could not become root."""
     if rc == _NOT_FOUND and "sudo" in output:
-        return TerminalError(
-            f"becoming root on host {host}: sudo is not installed",
-            reason=Reason.SUDO_FAILED,
-            host=host,
-            exit_code=rc,
-            output=output,
-            remedy=worded("install sudo and allow {} to use it, or log in as root ({})", user, SSH_USER),
-        )
-    return TerminalError(
-        f"becoming root on host {host}: sudo refused user {user}: {output or f'exit code {rc}'}",
-        reason=Reason.SUDO_FAILED,
-        host=host,
-        exit_code=rc,
-        output=output,
-        remedy=worded("allow {} to run /bin/sh with sudo; if sudo asks for a password, set become-password in the {}", user, SUDO_SECRET),
-    )
+        cause = "sudo is not installed"
+        remedy = worded("install sudo and allow {} to use it, or log in as root ({})", user, SSH_USER)
+    else:
+        cause = f"sudo refused user {user}: {output or f'exit code {rc}'}"
+        remedy = worded("allow {} to run /bin/sh with sudo; if sudo asks for a password, set become-password in the {}", user, SUDO_SECRET)
+    message = f"becoming root on host {host}: {cause}"
+    return TerminalError(message, reason=Reason.SUDO_FAILED, host=host, exit_code=rc, output=output, remedy=remedy)
 
 
-def other_user_wanted(host: str, user: str, rc: int, output: str) -> TerminalError | None:
-    """The error for a cloud image that accepts the key but only prints which user to take; None for other output."""
-    match = _OTHER_USER.search(output)
-    if match is None:
-        return None
-    wanted = "the image's default user" if match[1] == "NONE" else match[1]  # cloud-init's word if it knows none
-    return TerminalError(
-        f"logging in to host {host} as {user}: the host answers: {output}",
-        reason=Reason.AUTHENTICATION_FAILED,
-        host=host,
-        exit_code=rc,
-        output=output,
-        remedy=worded("log in as {} ({})", wanted, SSH_USER),
-    )
-
-
-def password_expired(host: str, user: str, rc: int, output: str) -> TerminalError | None:
-    """The error for a host that accepts the login but runs nothing until the password is changed; None for other output."""
-    if _EXPIRED.search(output) is None:
-        return None
-    return TerminalError(
-        f"logging in to host {host} as {user}: the host answers: {output}",
-        reason=Reason.AUTHENTICATION_FAILED,
-        host=host,
-        exit_code=rc,
-        output=output,
-        remedy=f"the password of {user} has expired, which also stops logins with a key: change it, or run chage -M -1 {user} on the host",
-    )
-
-
-def no_shell(host: str, user: str, rc: int, output: str) -> TerminalError:
-    """The login succeeded, but no command could be run."""
-    return TerminalError(
-        f"starting a shell on host {host}: {output or f'exit code {rc}'}",
-        reason=Reason.AUTHENTICATION_FAILED,
-        host=host,
-        exit_code=rc,
-        output=output,
-        remedy=f"give user {user} a login shell that can run commands",
-    )
+def not_started(host: str, user: str, rc: int, output: str, *, with_sudo: bool) -> TerminalError:
+    """Return the error for a host that accepted the login, but printed `output` instead of running our script."""
+    message = f"logging in to host {host} as {user}: the host answers: {output}"
+    remedy: str
+    if match := _OTHER_USER.search(output):  # a cloud image accepts the key, but only prints which user to take
+        wanted = "the image's default user" if match[1] == "NONE" else match[1]  # cloud-init's word if it knows none
+        remedy = worded("log in as {} ({})", wanted, SSH_USER)
+    elif _EXPIRED.search(output):
+        remedy = f"the password of {user} has expired, which also stops logins with a key: change it, or run chage -M -1 {user} on the host"
+    elif with_sudo:
+        return sudo_refused(host, user, rc, output)
+    else:
+        message = f"starting a shell on host {host}: {output or f'exit code {rc}'}"
+        remedy = f"give user {user} a login shell that can run commands"
+    return TerminalError(message, reason=Reason.AUTHENTICATION_FAILED, host=host, exit_code=rc, output=output, remedy=remedy)
 
 
 def output_limit_exceeded(host: str, doing: str, limit: int) -> TerminalError:

@@ -136,7 +136,6 @@ class KeyWatcher(asyncssh.SSHClient):
 
     def validate_host_public_key(self, host: str, addr: str, port: int, key: asyncssh.SSHKey) -> bool:
         """Accept the key on first use if the policy allows it."""
-        del host, addr, port
         self.presented = key
         if not self._trust.accepts(key):
             return False

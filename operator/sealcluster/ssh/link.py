@@ -114,12 +114,7 @@ class Link:
         trust = Trust.of(self.keys, self.name, self._address, self._port)
         # Decrypting a private key takes up to a second of CPU time.
         options = await asyncio.to_thread(login_options, self.name, self._credentials)
-        watchers: list[KeyWatcher] = []
-
-        def watcher() -> KeyWatcher:
-            watchers.append(KeyWatcher(trust))
-            return watchers[-1]
-
+        watcher = KeyWatcher(trust)
         command = None if self.bastion else await proxy_command(settings.user_config, self._address, self._port, self._credentials.user)
         tunnel = await self.bastion._tunnel() if self.bastion else command or ()
         offered = offered_keys(self.name, self._credentials, options["client_keys"])
@@ -130,7 +125,7 @@ class Link:
                     self._address,
                     self._port,
                     tunnel=tunnel,
-                    client_factory=watcher,
+                    client_factory=lambda: watcher,
                     known_hosts=trust.known_hosts,
                     server_host_key_algs=trust.algorithms,
                     encryption_algs=list(settings.ciphers),
@@ -144,13 +139,11 @@ class Link:
                 self._keep(live)  # before the agent is closed, which may be cancelled
         except (asyncssh.HostKeyNotVerifiable, asyncssh.KeyExchangeFailed) as error:
             self.host_key = ""
-            presented = watchers[-1].presented if watchers else None
-            if isinstance(error, asyncssh.KeyExchangeFailed) and presented is None:
+            if isinstance(error, asyncssh.KeyExchangeFailed) and watcher.presented is None:
                 raise unreachable(self.name, self.where, str(error), HostAnswers) from error
-            raise trust.refusal(self.name, presented) from error
+            raise trust.refusal(self.name, watcher.presented) from error
         except (asyncssh.Error, OSError, ValueError) as error:
-            accepted = watchers[-1].accepted if watchers else None
-            self.host_key = line_of(accepted) if accepted is not None else ""
+            self.host_key = line_of(watcher.accepted) if watcher.accepted is not None else ""
             raise login_failure(self.name, self.where, self._credentials, error, proxied=command is not None) from error
         return live
 

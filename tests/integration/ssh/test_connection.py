@@ -193,7 +193,7 @@ async def test_an_idle_connection_closes_and_comes_back(server):
     pool = Pool(SshSettings(idle=0.1))
     connection = pool.connection(target(server))
     await say(connection)
-    await eventually(lambda: not connection.alive)
+    await eventually(lambda: not connection.link.alive)
     assert (await say(connection)).rc == 0
     await pool.close()
 
