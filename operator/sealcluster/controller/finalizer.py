@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from sealcluster.api import FINALIZER
-from sealcluster.kube.client import JSON_PATCH, KubeClient
+from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Conflict, NotFound
 from sealcluster.kube.resources import SEALCLUSTERS
 
@@ -44,7 +44,7 @@ class Finalizer:
         newest: Body | None = None
         for _ in range(ATTEMPTS):
             try:
-                return await self._client.patch(SEALCLUSTERS, self._name, patch, self._namespace, content_type=JSON_PATCH)
+                return await self._client.patch(SEALCLUSTERS, self._name, patch, self._namespace)
             except Conflict:
                 current = await self._client.find(SEALCLUSTERS, self._name, self._namespace)
                 if current is None or current["metadata"]["uid"] != self._uid:

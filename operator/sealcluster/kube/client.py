@@ -114,13 +114,12 @@ class KubeClient:
         namespace: str | None = None,
         *,
         subresource: str | None = None,
-        content_type: str | None = None,
     ) -> Object:
-        """Patch an object: with a merge patch (a mapping) or a JSON patch (a sequence), unless `content_type` says otherwise.
+        """Patch an object: with a merge patch (a mapping) or a JSON patch (a sequence).
 
         Raises Conflict also if a `test` of a JSON patch fails.
         """
-        kind = content_type or (MERGE_PATCH if isinstance(patch, Mapping) else JSON_PATCH)
+        kind = MERGE_PATCH if isinstance(patch, Mapping) else JSON_PATCH
         query = {"fieldManager": FIELD_MANAGER}
         try:
             return await self._call("PATCH", resource, namespace, name, subresource=subresource, body=patch, content_type=kind, query=query)
@@ -178,7 +177,7 @@ class KubeClient:
 
     async def raw(self, path: str, attempts: int | None = None) -> bytes:
         """GET a path that is not an object, such as ``/readyz``."""
-        return (await self._request("GET", path, f"getting {path} of {self.server}", accept=(), attempts=attempts)).body
+        return (await self._request("GET", path, f"getting {path} of {self.server}", attempts=attempts)).body
 
     async def _call(self, verb: str, resource: Resource, namespace: str | None = None, name: str | None = None, **how: Any) -> Object:
         answer = await self._send(verb, resource, namespace, name, **how)
@@ -193,25 +192,15 @@ class KubeClient:
         *,
         subresource: str | None = None,
         body: Any = None,
-        content_type: str = "application/json",
         query: Mapping[str, str] | None = None,
-        accept: tuple[int, ...] = (),
         **how: Any,
     ) -> Answer:
         path = resource.path(namespace, name, subresource)
         doing = _doing(verb, resource, namespace, name or _name_of(body), subresource)
-        return await self._request(
-            verb,
-            path + ("?" + urlencode(query) if query else ""),
-            doing,
-            body=body,
-            content_type=content_type,
-            accept=accept,
-            **how,
-        )
+        return await self._request(verb, path + ("?" + urlencode(query) if query else ""), doing, body=body, **how)
 
     async def _request(
-        self, verb: str, path: str, doing: str, *, accept: tuple[int, ...], attempts: int | None = None, **how: Any
+        self, verb: str, path: str, doing: str, *, accept: tuple[int, ...] = (), attempts: int | None = None, **how: Any
     ) -> Answer:
         """Send the request until an answer is final. A Conflict after a lost answer is marked: an earlier attempt may have succeeded."""
         lost = False

@@ -63,15 +63,15 @@ class EventRecorder:
         self.dropped = 0
         """Number of events dropped by the rate limit."""
 
-    async def normal(self, reason: str, note: str, action: str = "Reconcile") -> None:
+    async def normal(self, reason: str, note: str) -> None:
         """Record a normal event."""
-        await self._record("Normal", reason, note, action)
+        await self._record("Normal", reason, note)
 
-    async def warning(self, reason: str, note: str, action: str = "Reconcile") -> None:
+    async def warning(self, reason: str, note: str) -> None:
         """Record a warning. `reason` is a member of `api.conditions.Reason`."""
-        await self._record("Warning", reason, note, action)
+        await self._record("Warning", reason, note)
 
-    async def _record(self, kind: str, reason: str, note: str, action: str) -> None:
+    async def _record(self, kind: str, reason: str, note: str) -> None:
         note = note if len(note) <= MAX_NOTE else note[: MAX_NOTE - 1] + "…"
         key, now = (kind, reason, note), self._clock.now()
         event = self._written.get(key)
@@ -79,14 +79,14 @@ class EventRecorder:
             if event is not None and 0 <= now - event.first < REPEAT_WINDOW:
                 await self._repeat(event, now)
             elif self._allowed(now):
-                await self._first(key, action, now)
+                await self._first(key, now)
             else:
                 self.dropped += 1
                 log.info("dropping event %s of %s/%s: rate limit reached", reason, self._namespace, self._name)
         except SealError as error:
             log.warning("recording event %s: %s", reason, error)
 
-    async def _first(self, key: tuple[str, str, str], action: str, now: float) -> None:
+    async def _first(self, key: tuple[str, str, str], now: float) -> None:
         name = f"{self._name[:200]}.{self._digest(key, now)}"
         event = self._written[key] = _WrittenEvent(name, first=now, written=now)
         self._written.move_to_end(key)
@@ -99,7 +99,7 @@ class EventRecorder:
             "type": kind,
             "reason": reason,
             "note": note,
-            "action": action,
+            "action": "Reconcile",
             "regarding": self._regarding,
             "reportingController": CONTROLLER,
             "reportingInstance": self._instance,

@@ -6,7 +6,6 @@ without it no operator reads the other records, so an interrupted pivot can simp
 
 from __future__ import annotations
 
-import base64
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -65,7 +64,7 @@ class Handover:
 
         Raises TerminalError if there are records of another cluster, or newer records of this one.
         """
-        await self._served()
+        await self._client.first(SEALCLUSTERS, self._namespace)  # raises NotFound if the CRD is not installed
         present = await self._client.find(SEALCLUSTERS, self._name, self._namespace)
         state, _ = await self._management.load_state()
         if state is not None and state.cluster_id != parcel.state.cluster_id:
@@ -113,10 +112,6 @@ class Handover:
         """Raise TerminalError if one of these Secrets and ConfigMaps exists with another content."""
         for (kind, name), data in texts.items():
             await self._text(kind, name, data, done=False)
-
-    async def _served(self) -> None:
-        async for _ in self._client.pages(SEALCLUSTERS, self._namespace, page=1):
-            break
 
     async def _authorities(self, parcel: Parcel) -> list[Piece]:
         there = await self._management.load_pki()
@@ -182,4 +177,4 @@ def resource_of(kind: str) -> Resource:
 def _object(kind: str, name: str, data: Mapping[str, str]) -> dict[str, Any]:
     if kind == "ConfigMap":
         return {"metadata": {"name": name}, "data": dict(data)}
-    return {"metadata": {"name": name}, "type": "Opaque", "data": {k: base64.b64encode(v.encode()).decode() for k, v in data.items()}}
+    return {"metadata": {"name": name}, "type": "Opaque", "data": secret_data.encode(data)}

@@ -48,7 +48,7 @@ def problems(pem: str, leaf: LeafSpec, ca: Authority, now: datetime) -> tuple[st
     Additional names are accepted, as kubeadm does; for example the address of a removed host does no harm. Missing names are a problem.
     """
     try:
-        found, certificate = read_certificate(pem, leaf.name), _load(pem, leaf.name)
+        found = read_certificate(pem, leaf.name)
     except TerminalError as error:
         return (error.message,)
     wrong = []
@@ -61,7 +61,7 @@ def problems(pem: str, leaf: LeafSpec, ca: Authority, now: datetime) -> tuple[st
         wrong.append(f"{leaf.name} lacks the names {', '.join(missing)}")
     if set(leaf.usages) - set(found.usages):
         wrong.append(f"{leaf.name} is for {', '.join(found.usages) or 'nothing'}, not {', '.join(leaf.usages)}")
-    if not _is_signed_by(certificate, ca):
+    if not is_signed_by(pem, ca):
         wrong.append(f"{leaf.name} is not signed by the cluster's CA {ca.name!r}")
     if found.not_after <= now:
         wrong.append(f"{leaf.name} expired at {found.not_after.isoformat()}")
@@ -70,10 +70,7 @@ def problems(pem: str, leaf: LeafSpec, ca: Authority, now: datetime) -> tuple[st
 
 def is_signed_by(pem: str, ca: Authority) -> bool:
     """True if this CA signed the certificate. Raises TerminalError for other text."""
-    return _is_signed_by(_load(pem, "to check its CA"), ca)
-
-
-def _is_signed_by(certificate: x509.Certificate, ca: Authority) -> bool:
+    certificate = _load(pem, "to check its CA")
     try:
         certificate.verify_directly_issued_by(ca.certificate)
     except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):

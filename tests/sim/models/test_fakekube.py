@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from contract_management import ManagementContract
-from sealcluster.kube.client import JSON_PATCH, KubeClient
+from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Conflict, NotFound, Refused, Unavailable
 from sealcluster.kube.management import KubeManagement
 from sealcluster.kube.resources import CONFIGMAPS, SEALCLUSTERS, SECRETS
@@ -115,7 +115,7 @@ async def test_old_versions_conflict(client):
         {"op": "add", "path": "/metadata/finalizers", "value": ["x/y"]},
     ]
     with pytest.raises(Conflict):
-        await client.patch(SEALCLUSTERS, "demo", steps, "tenant", content_type=JSON_PATCH)
+        await client.patch(SEALCLUSTERS, "demo", steps, "tenant")
 
 
 async def test_finalizers_hold_an_object_and_no_new_ones_come_late(client):
