@@ -10,7 +10,7 @@ from rich.console import Console
 from sealcluster.api import HostState, HostStatus, PlanStatus, PlanStep, Progress, SealClusterStatus
 from sealcluster.api.status import Condition, Failure
 from sealcluster.cli.output.status_tree import StatusView, lines, tree
-from sealcluster.cli.output.watch import PlainScreen, TerminalScreen
+from sealcluster.cli.output.watch import PlainScreen, terminal_screen
 from sealcluster.cli.state import private_files
 from sealcluster.status.display import planned
 
@@ -129,9 +129,9 @@ def terminal(height):
 @pytest.mark.parametrize("height", [8, 60])
 def test_watch_on_a_terminal(height):
     console = terminal(height)
-    with TerminalScreen(console) as screen:
-        screen.draw(lines(StatusView("demo", WORKING)))
-        screen.draw(lines(StatusView("demo", WORKING.model_copy(update={"phase": "Ready"}))))
+    with terminal_screen(console) as draw:
+        draw(lines(StatusView("demo", WORKING)))
+        draw(lines(StatusView("demo", WORKING.model_copy(update={"phase": "Ready"}))))
         during = console.file.getvalue()
     text = console.file.getvalue()
     assert ("more lines" in during) == (height == 8)
@@ -143,9 +143,9 @@ def test_watch_on_a_terminal(height):
 
 
 def test_the_same_text_is_printed_once(capsys):
-    with PlainScreen() as screen:
-        for text in (["a"], ["a"], ["b"], ["b"], ["a"]):
-            screen.draw(text)
+    screen = PlainScreen()
+    for text in (["a"], ["a"], ["b"], ["b"], ["a"]):
+        screen.draw(text)
     assert capsys.readouterr().out == "a\n\nb\n\na\n"
 
 

@@ -76,12 +76,12 @@ def _watch(manager: Manager) -> SealClusterStatus:
     from sealcluster.cli.output.watch import make_screen  # noqa: PLC0415 - rich is slow to load; only commands that draw need it
 
     last = SealClusterStatus()
-    with make_screen() as screen, suppress(KeyboardInterrupt):  # the normal end
+    with make_screen() as redraw, suppress(KeyboardInterrupt):  # the normal end
 
         def draw(shown: StatusView) -> None:
             nonlocal last
             last = shown.status
-            screen.draw(status_tree.lines(shown, MAX_HOSTS))
+            redraw(status_tree.lines(shown, MAX_HOSTS))
 
         manager.watch(draw)
     return last

@@ -62,8 +62,7 @@ async def _readable(client: KubeClient, management: ManagementOptions) -> tuple[
     from sealcluster.kube.resources import SEALCLUSTERS  # noqa: PLC0415 - the same
 
     try:
-        async for _ in client.pages(SEALCLUSTERS, page=1):
-            break
+        await client.first(SEALCLUSTERS)
     except Refused:
         return (selected_namespace(management),)
     return ()

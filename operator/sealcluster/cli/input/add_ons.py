@@ -11,6 +11,7 @@ from sealcluster.api.demands import demands_of
 from sealcluster.api.demands.base import Addition
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.image_names import image_repository
+from sealcluster.cli.input.parsers import comma_separated
 from sealcluster.cli.input.pod_network import is_built_in_root
 from sealcluster.core.builtin import CILIUM, DEFAULT_NETWORK, newest_release
 from sealcluster.core.errors import invalid_spec
@@ -32,7 +33,7 @@ def add_on_refs(texts: Sequence[str], refs: Sequence[str]) -> list[str]:
     present = {add_on_name(ref) for ref in refs}
     has_flannel = image_repository(DEFAULT_NETWORK) in map(image_repository, refs)
     found: dict[str, str] = {}
-    for word in _words(texts):
+    for word in map(str.lower, comma_separated(texts)):
         names = _names(word)
         if word == STANDARD and not has_flannel:
             print_message(
@@ -45,11 +46,7 @@ def add_on_refs(texts: Sequence[str], refs: Sequence[str]) -> list[str]:
 
 def add_on_names(texts: Sequence[str]) -> list[str]:
     """Returns the names of the add-ons that `--with` asks for."""
-    return [name for word in _words(texts) for name in _names(word)]
-
-
-def _words(texts: Sequence[str]) -> list[str]:
-    return [word.strip().lower() for text in texts for word in text.split(",") if word.strip()]
+    return [name for word in map(str.lower, comma_separated(texts)) for name in _names(word)]
 
 
 def _names(word: str) -> list[str]:

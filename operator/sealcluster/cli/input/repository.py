@@ -14,6 +14,7 @@ from sealcluster.cli.errors import INVALID, exit_code, print_message
 from sealcluster.cli.input.manifests import Manifests, add_referenced, usable, warn_of_values, wrong_kind
 from sealcluster.cli.input.text_files import display_name, parse_documents, read
 from sealcluster.core.errors import SealError, TerminalError, invalid_spec
+from sealcluster.core.objects import field_at
 
 _KUSTOMIZATIONS = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 _PATCH_FIELDS = ("patches", "patchesStrategicMerge", "patchesJson6902", "replacements")
@@ -184,6 +185,4 @@ def _is_mistake(document: Any, *, beside_cluster: bool, is_named: bool) -> bool:
 
 def _text(value: Any, *fields: str) -> str:
     """Returns a nested field of any document as text; empty if there is none."""
-    for name in fields:
-        value = value.get(name) if isinstance(value, dict) else None
-    return str(value or "")
+    return str(field_at(value, *fields) or "")

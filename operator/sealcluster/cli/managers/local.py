@@ -57,10 +57,7 @@ class LocalManager(Manager):
         return self.context.environment.run(self.records.management.load_state())[0]
 
     def with_records(self, work: Callable[[Management], Awaitable[T]]) -> T:
-        async def run() -> T:
-            return await work(self.records.management)
-
-        return self.context.environment.run(run())
+        return self.context.environment.run(work(self.records.management))
 
     def audience(self) -> Audience:
         return handover.audience(self.records.directory)

@@ -18,7 +18,7 @@ def columns(rows: Sequence[Sequence[str]], indent: str = "") -> list[str]:
     return [(indent + GAP.join(row[n].ljust(widths[n]) for n in used)).rstrip() for row in full]
 
 
-def table(header: Sequence[str], rows: Sequence[Sequence[str]], indent: str = "") -> list[str]:
+def table(header: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
     """Like `columns`, with a header."""
     used = [n for n in range(len(header)) if any(n < len(row) and row[n] for row in rows)]
-    return columns([[header[n] for n in used], *([row[n] if n < len(row) else "" for n in used] for row in rows)], indent)
+    return columns([[header[n] for n in used], *([row[n] if n < len(row) else "" for n in used] for row in rows)])

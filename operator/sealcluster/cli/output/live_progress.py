@@ -14,20 +14,12 @@ from rich.table import Table
 from rich.text import Text
 
 from sealcluster.api import HostState, HostStatus, SealClusterStatus
+from sealcluster.cli.output.colors import STATES
 from sealcluster.cli.output.report_changes import Line, ReportChanges, StatusChanges, awaited, local_note, waiting_for
 from sealcluster.cli.output.status_tree import StatusView
 from sealcluster.engine import Report
 from sealcluster.status.builder import status_of
 
-STYLES = {
-    HostState.READY: "green",
-    HostState.NOT_READY: "yellow",
-    HostState.MAINTENANCE: "yellow",
-    HostState.UNREACHABLE: "red",
-    HostState.FAILED: "red",
-    HostState.EXCLUDED: "red",
-    HostState.PENDING: "dim",
-}
 FRAMES_PER_SECOND = 4
 OTHER_LINES = 4
 """Lines of the terminal that show no host: phase, progress bar, summary of hidden hosts, cursor."""
@@ -120,7 +112,7 @@ class LiveDisplay:
             grid.add_column(no_wrap=True, overflow="ellipsis", ratio=1 if column == 3 else None)
         for number, host in enumerate(shown, 1):
             branch = "└─" if number == len(shown) and len(shown) == len(hosts) else "├─"
-            state = Text(host.state.value, STYLES.get(host.state, ""))
+            state = Text(host.state.value, STATES.get(host.state.value, ""))
             grid.add_row(f"{branch} {host.name}", ",".join(host.roles or ()), state, Text(host.message or "", "dim"))
         if len(shown) < len(hosts):
             ready = sum(h.state is HostState.READY for h in hosts)

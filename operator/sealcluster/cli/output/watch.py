@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from types import TracebackType
-from typing import Self
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 
 import typer
 from rich.console import Console
@@ -13,11 +12,14 @@ from rich.text import Text
 
 from sealcluster.cli.output.colors import colorize
 
+Screen = Callable[[Sequence[str]], None]
+"""Shows the newest lines of the text."""
 
-def make_screen() -> TerminalScreen | PlainScreen:
+
+def make_screen() -> AbstractContextManager[Screen]:
     """Returns the screen that suits standard output."""
     console = Console(highlight=False)
-    return TerminalScreen(console) if console.is_terminal and not console.is_dumb_terminal else PlainScreen()
+    return terminal_screen(console) if console.is_terminal and not console.is_dumb_terminal else nullcontext(PlainScreen().draw)
 
 
 class PlainScreen:
@@ -25,13 +27,6 @@ class PlainScreen:
 
     def __init__(self) -> None:
         self._last: list[str] | None = None
-
-    def __enter__(self) -> Self:
-        """Prepares nothing."""
-        return self
-
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
-        """Restores nothing."""
 
     def draw(self, lines: Sequence[str]) -> None:
         """Prints the whole text if it changed."""
@@ -43,31 +38,24 @@ class PlainScreen:
         typer.echo("\n".join(lines))
 
 
-class TerminalScreen:
+@contextmanager
+def terminal_screen(console: Console) -> Iterator[Screen]:
     """Redraws the text in place, cut to the height of the terminal. Prints the last text in full at the end."""
+    live = Live(console=console, auto_refresh=False, vertical_overflow="crop", transient=True)
+    last: list[str] = []
 
-    def __init__(self, console: Console) -> None:
-        self._console = console
-        self._live = Live(console=console, auto_refresh=False, vertical_overflow="crop", transient=True)
-        self._lines: list[str] = []
+    def draw(lines: Sequence[str]) -> None:
+        last[:] = lines
+        room = max(console.height - 1, 2)
+        shown = lines if len(lines) <= room else [*lines[: room - 1], f"… {len(lines) - room + 1} more lines"]
+        live.update(_unwrapped(shown), refresh=True)
 
-    def __enter__(self) -> Self:
-        """Starts to draw."""
-        self._live.start()
-        return self
-
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
-        """Restores the cursor and prints the last text in full."""
-        self._live.stop()
-        if self._lines:
-            self._console.print(_unwrapped(self._lines))
-
-    def draw(self, lines: Sequence[str]) -> None:
-        """Replaces the text."""
-        self._lines = list(lines)
-        room = max(self._console.height - 1, 2)
-        shown = self._lines if len(lines) <= room else [*self._lines[: room - 1], f"… {len(lines) - room + 1} more lines"]
-        self._live.update(_unwrapped(shown), refresh=True)
+    try:
+        with live:
+            yield draw
+    finally:
+        if last:
+            console.print(_unwrapped(last))
 
 
 def _unwrapped(lines: Sequence[str]) -> Text:

@@ -23,10 +23,10 @@ import json
 import logging
 import os
 import shutil
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import ParamSpec, TypeVar
+from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.state import private_files
@@ -48,36 +48,100 @@ EVIDENCE = "evidence.json"
 _FOLDERS = {"Secret": "secrets", "ConfigMap": "configmaps"}
 
 
+def _in_thread(method: Callable[Concatenate[LocalManagement, P], T]) -> Callable[Concatenate[LocalManagement, P], Coroutine[Any, Any, T]]:
+    """Turns a method that blocks on the disk into one that is awaited."""
+
+    async def awaited(self: LocalManagement, /, *args: P.args, **named: P.kwargs) -> T:
+        return await self._thread(method, self, *args, **named)
+
+    return awaited
+
+
 class LocalManagement:
     """The records of one cluster in `directory`, which is created with the first write."""
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
 
-    async def load_state(self) -> tuple[StateRecord | None, str]:
-        return await self._thread(self._load_state)
+    @_in_thread
+    def load_state(self) -> tuple[StateRecord | None, str]:
+        data = private_files.read(self.directory / "state.json")
+        if data is None:
+            return None, ""
+        try:
+            return StateRecord.loads(data.decode()), _version(data)
+        except (ValueError, TypeError) as error:
+            raise TerminalError(
+                f"reading {self.directory / 'state.json'}: {error}",
+                reason=Reason.STATE_UNREADABLE,
+                remedy="restore it from a backup, or move the directory away and run `sealcluster recover --from-host ADDRESS`",
+            ) from error
 
-    async def save_state(self, record: StateRecord, version: str) -> str:
-        return await self._thread(self._save_state, record, version)
+    @_in_thread
+    def save_state(self, record: StateRecord, version: str) -> str:
+        path, data = self.directory / "state.json", record.dumps().encode()
+        with self._locked():
+            current = private_files.read(path)
+            if (_version(current) if current is not None else "") != version:
+                raise StateConflict(f"saving {path}: it changed since it was read")
+            private_files.write(path, data)
+        return _version(data)
 
-    async def load_pki(self) -> PKI | None:
-        return await self._thread(self._load_pki)
+    @_in_thread
+    def load_pki(self) -> PKI | None:
+        if (self.directory / "pki.new").is_dir():
+            with self._locked():
+                self._finish_replacement()
+        folder = self.directory / "pki"
+        if not folder.is_dir():
+            return None
+        found = {name: private_files.read(folder / name) for name in PKI_FILES}
+        absent = [str(folder / name) for name, data in found.items() if data is None]
+        if absent:
+            raise TerminalError(
+                f"reading the CAs: {', '.join(absent)} {'does' if len(absent) == 1 else 'do'} not exist",
+                reason=Reason.PKI_MISSING,
+                remedy="restore the files from a backup, or from /etc/kubernetes/pki on a control-plane host",
+            )
+        text = {name: data.decode() for name, data in found.items() if data is not None}
+        encryption = (private_files.read(folder / ENCRYPTION) or b"").decode()  # clusters of earlier releases have none
+        if encryption:
+            check_encryption(encryption, str(folder / ENCRYPTION))
+        return pki_of({**text, ENCRYPTION: encryption})
 
-    async def create_pki(self, pki: PKI) -> None:
-        await self._thread(self._create_pki, pki)
+    @_in_thread
+    def create_pki(self, pki: PKI) -> None:
+        files = {name: text.encode() for name, text in pki_files(pki).items()}
+        with self._locked():
+            if (self.directory / "pki").exists():
+                raise StateConflict(f"creating {self.directory / 'pki'}: it already exists")
+            private_files.write_folder(self.directory / "pki", files)
 
-    async def replace_pki(self, pki: PKI) -> None:
-        await self._thread(self._replace_pki, pki)
+    @_in_thread
+    def replace_pki(self, pki: PKI) -> None:
+        new = {name: text.encode() for name, text in pki_files(pki).items() if name.partition(".")[0] in PAIRS}
+        with self._locked():
+            self._finish_replacement()
+            # People may have changed the keys in encryption.yaml.
+            files = {file.name: file.read_bytes() for file in (self.directory / "pki").iterdir()}
+            private_files.write_folder(self.directory / "pki.new", {**files, **new})
+            self._finish_replacement()
 
-    async def replace_encryption(self, former: str, new: str) -> None:
-        await self._thread(self._replace_encryption, former, new)
+    @_in_thread
+    def replace_encryption(self, former: str, new: str) -> None:
+        path = self.directory / "pki" / ENCRYPTION
+        with self._locked():
+            self._finish_replacement()
+            if (private_files.read(path) or b"").decode() != former:
+                raise StateConflict(f"replacing {path}: somebody has changed it meanwhile")
+            private_files.write(path, new.encode())
 
     async def save_kubeconfig(self, text: str) -> None:
         if await self.load_kubeconfig() != text:
-            await self._thread(private_files.write, self._path("kubeconfig"), text.encode())
+            await self._thread(private_files.write, self.directory / "kubeconfig", text.encode())
 
     async def load_kubeconfig(self) -> str | None:
-        data = await self._thread(private_files.read, self._path("kubeconfig"))
+        data = await self._thread(private_files.read, self.directory / "kubeconfig")
         return None if data is None else data.decode()
 
     async def credentials(self, reference: str) -> Credentials:
@@ -103,19 +167,29 @@ class LocalManagement:
 
     async def load_evidence(self) -> tuple[Evidence, ...]:
         """Returns the stored evidence. An unreadable file counts as empty, because no decision depends on it."""
-        data = await self._thread(private_files.read, self._path(EVIDENCE))
+        data = await self._thread(private_files.read, self.directory / EVIDENCE)
         try:
             return () if data is None else evidence.loads(data.decode())
         except ValueError as error:
-            log.warning("ignoring the unreadable file %s: %s", self._path(EVIDENCE), error)
+            log.warning("ignoring the unreadable file %s: %s", self.directory / EVIDENCE, error)
             return ()
 
     async def save_evidence(self, entries: tuple[Evidence, ...]) -> None:
-        await self._thread(private_files.write, self._path(EVIDENCE), evidence.dumps(entries).encode())
+        await self._thread(private_files.write, self.directory / EVIDENCE, evidence.dumps(entries).encode())
 
-    async def purge(self) -> None:
+    @_in_thread
+    def purge(self) -> None:
         """Deletes the kubeconfig, the certificate authorities and, last, the state record. The user's Secrets and ConfigMaps stay."""
-        await self._thread(self._purge)
+        if not self.directory.is_dir():
+            return
+        with self._locked():
+            (self.directory / "kubeconfig").unlink(missing_ok=True)
+            (self.directory / EVIDENCE).unlink(missing_ok=True)
+            self._finish_replacement()
+            if (self.directory / "pki").is_dir():
+                shutil.rmtree(self.directory / "pki")
+            (self.directory / "state.json").unlink(missing_ok=True)
+            private_files.sync_folder(self.directory)
 
     async def put(self, kind: str, name: str, data: Mapping[str, str]) -> None:
         """Stores a Secret or ConfigMap. Replaces all keys of an existing one."""
@@ -135,76 +209,9 @@ class LocalManagement:
                 remedy="check the free space and the owner of the directory",
             ) from error
 
-    def _load_state(self) -> tuple[StateRecord | None, str]:
-        data = private_files.read(self._path("state.json"))
-        if data is None:
-            return None, ""
-        try:
-            return StateRecord.loads(data.decode()), _version(data)
-        except (ValueError, TypeError) as error:
-            raise TerminalError(
-                f"reading {self._path('state.json')}: {error}",
-                reason=Reason.STATE_UNREADABLE,
-                remedy="restore it from a backup, or move the directory away and run `sealcluster recover --from-host ADDRESS`",
-            ) from error
-
-    def _save_state(self, record: StateRecord, version: str) -> str:
-        path, data = self._path("state.json"), record.dumps().encode()
-        with self._locked():
-            current = private_files.read(path)
-            if (_version(current) if current is not None else "") != version:
-                raise StateConflict(f"saving {path}: it changed since it was read")
-            private_files.write(path, data)
-        return _version(data)
-
-    def _load_pki(self) -> PKI | None:
-        if self._path("pki.new").is_dir():
-            with self._locked():
-                self._finish_replacement()
-        folder = self._path("pki")
-        if not folder.is_dir():
-            return None
-        found = {name: private_files.read(folder / name) for name in PKI_FILES}
-        absent = [str(folder / name) for name, data in found.items() if data is None]
-        if absent:
-            raise TerminalError(
-                f"reading the CAs: {', '.join(absent)} {'does' if len(absent) == 1 else 'do'} not exist",
-                reason=Reason.PKI_MISSING,
-                remedy="restore the files from a backup, or from /etc/kubernetes/pki on a control-plane host",
-            )
-        text = {name: data.decode() for name, data in found.items() if data is not None}
-        encryption = (private_files.read(folder / ENCRYPTION) or b"").decode()  # clusters of earlier releases have none
-        if encryption:
-            check_encryption(encryption, str(folder / ENCRYPTION))
-        return pki_of({**text, ENCRYPTION: encryption})
-
-    def _create_pki(self, pki: PKI) -> None:
-        files = {name: text.encode() for name, text in pki_files(pki).items()}
-        with self._locked():
-            if self._path("pki").exists():
-                raise StateConflict(f"creating {self._path('pki')}: it already exists")
-            private_files.write_folder(self._path("pki"), files)
-
-    def _replace_pki(self, pki: PKI) -> None:
-        new = {name: text.encode() for name, text in pki_files(pki).items() if name.partition(".")[0] in PAIRS}
-        with self._locked():
-            self._finish_replacement()
-            # People may have changed the keys in encryption.yaml.
-            files = {file.name: file.read_bytes() for file in self._path("pki").iterdir()}
-            private_files.write_folder(self._path("pki.new"), {**files, **new})
-            self._finish_replacement()
-
-    def _replace_encryption(self, former: str, new: str) -> None:
-        path = self._path("pki") / ENCRYPTION
-        with self._locked():
-            self._finish_replacement()
-            if (private_files.read(path) or b"").decode() != former:
-                raise StateConflict(f"replacing {path}: somebody has changed it meanwhile")
-            private_files.write(path, new.encode())
-
     def _finish_replacement(self) -> None:
         """A complete pki.new is the truth, wherever an earlier replacement was interrupted."""
-        new, folder = self._path("pki.new"), self._path("pki")
+        new, folder = self.directory / "pki.new", self.directory / "pki"
         if new.is_dir():
             if folder.is_dir():
                 shutil.rmtree(folder)
@@ -220,27 +227,12 @@ class LocalManagement:
         return {key: value.encode() for key, value in json.loads(data).items()}, f"{kind} {name} ({file})", version
 
     def _user_file(self, kind: str, name: str) -> Path:
-        return self._path(_FOLDERS[kind]) / f"{private_files.checked_name(name)}.json"
-
-    def _purge(self) -> None:
-        if not self.directory.is_dir():
-            return
-        with self._locked():
-            self._path("kubeconfig").unlink(missing_ok=True)
-            self._path(EVIDENCE).unlink(missing_ok=True)
-            self._finish_replacement()
-            if self._path("pki").is_dir():
-                shutil.rmtree(self._path("pki"))
-            self._path("state.json").unlink(missing_ok=True)
-            private_files.sync_folder(self.directory)
-
-    def _path(self, name: str) -> Path:
-        return self.directory / name
+        return self.directory / _FOLDERS[kind] / f"{private_files.checked_name(name)}.json"
 
     @contextmanager
     def _locked(self) -> Iterator[None]:
         private_files.make_folder(self.directory)
-        with private_files.locked(self._path("lock")):
+        with private_files.locked(self.directory / "lock"):
             yield
 
 
