@@ -54,6 +54,7 @@ nav:
   - Upgrade Kubernetes and the OS: upgrades.md
   - The upgrade command: upgrade-command.md
   - Kubelet and control-plane settings: kubelet.md
+  - Node auto-repair: sick-hosts.md
   - Node fencing: dead-hosts.md
   - Certificates and CA rotation: certificates.md
   - Hardening: security.md
@@ -90,6 +91,7 @@ nav:
     - Upgrades and rollouts: design/rollouts.md
     - Choice of versions: design/version-choice.md
     - Kubelet and etcd settings: design/settings.md
+    - Tests and repairs of hosts: design/repairs.md
     - Node fencing: design/fencing.md
     - Snapshots and restores: design/recovery.md
     - Certificates: design/certificates.md

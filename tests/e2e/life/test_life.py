@@ -24,6 +24,7 @@ from labkit.manifests import ROOT
 from labkit.network import network_conditions
 from labkit.product import wait_for
 from labkit.self_managed import OWN
+from labkit.sickness import repairs
 from sealab.mirror import FLANNEL
 from sealab.versions import KUBERNETES, PREVIOUS
 from sealcluster.core.upgrade_path import minor
@@ -344,12 +345,13 @@ def test_reset_leaves_nothing_but_the_data(life):
     need_database(life)
     bare = json.loads((life.notes / BARE_MACHINES).read_text())
     rows = confirmed(life.ledger)
+    assert repairs(life.machines) == {}
     reset(life)
     assert_clean(bare, pictures(life), Intended(f"files {VOLUMES}*", "cleaning never deletes the data of volumes"))
     assert rows - {row for name in WORKERS for row in rows_on_disk(life.machines[name])} == set()
 
 
-def test_no_stage_has_raised_an_alarm_about_the_network(life, network_history):
+def test_no_stage_has_raised_an_alarm_about_the_network_or_a_host(life, network_history):
     if not network_history:
         need_cluster(life)
         wait_for("a reading of the status", lambda: network_history, 60)

@@ -105,7 +105,7 @@ def test_a_new_operator_never_calls_a_sick_cluster_ready():
         hang_runtime(sim, True)
         operator = sim.start()
         await asyncio.sleep(TWO_MINUTES)
-        assert sim.last.conditions[C.WORKERS_READY].reason is Reason.HOST_UNHEALTHY
+        assert sim.last.conditions[C.WORKERS_READY].message.startswith(FAULTS[hang_runtime])
         assert not any(report.ready for report in operator.reports)
 
     simulate(cluster("m1", "w1"), scenario)

@@ -211,7 +211,8 @@ class ControlPlanes:
             ports.add(offered)
         if machine.units.active("kubelet"):
             ports.add(10250)
-        if kube is not None and machine.units.active("kubelet") and kube.proxies.get(machine.name, now) < now:
+        has_proxy = kube is not None and "kube-proxy" not in kube.deleted_addons and kube.proxies.get(machine.name, now) < now
+        if has_proxy and machine.units.active("kubelet"):
             ports.add(10256)
         if machine.units.active("registry"):
             ports |= {machine.registry.port, DEBUG_PORT}
