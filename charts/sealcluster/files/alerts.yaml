@@ -48,6 +48,13 @@
   annotations:
     summary: A dead host of SealCluster {{ $labels.namespace }}/{{ $labels.name }} requires manual action
     description: Fencing or repairing it has failed or is not allowed. status.hosts says why, and what the host blocks.
+- alert: SealClusterHostSick
+  expr: sealcluster_hosts{state="sick"} > 0
+  for: 15m
+  labels: {severity: warning}
+  annotations:
+    summary: "{{ $value }} hosts of SealCluster {{ $labels.namespace }}/{{ $labels.name }} are sick"
+    description: They answer but fail a test. The conditions ControlPlaneHealthy and WorkersReady name the cause.
 - alert: SealClusterBmcUnusable
   expr: sealcluster_hosts{state="bmc_unusable"} > 0
   for: 1h
@@ -85,6 +92,13 @@
   annotations:
     summary: etcd of SealCluster {{ $labels.namespace }}/{{ $labels.name }} has the alarm {{ $labels.alarm }}
     description: The cluster refuses writes, and the operator could not end that. The condition EtcdHealthy has the remedy.
+- alert: SealClusterEtcdMemberLost
+  expr: sealcluster_hosts{state="etcd_lost"} > 0
+  for: 15m
+  labels: {severity: critical}
+  annotations:
+    summary: etcd of SealCluster {{ $labels.namespace }}/{{ $labels.name }} lacks {{ $value }} of its members
+    description: The next failure may stop the cluster. The condition EtcdHealthy names the hosts.
 - alert: SealClusterEtcdMembersDiffer
   expr: sealcluster_etcd_member_differences > 0
   for: 15m

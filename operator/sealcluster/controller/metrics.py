@@ -17,8 +17,10 @@ from sealcluster.api.status import ConditionStatus
 from sealcluster.controller.phase_durations import BUCKETS, Histogram
 from sealcluster.core.state import Cause
 from sealcluster.engine import Report
+from sealcluster.rules.diagnosis import diagnoses
 from sealcluster.rules.end_of_life import end_of_life
 from sealcluster.rules.etcd import health as etcd_health
+from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.names import POWER
 from sealcluster.rules.power.messages import unusable_bmcs
 
@@ -57,6 +59,9 @@ class ReportCollector(Collector):
         backup = GaugeMetricFamily(
             "sealcluster_backup_timestamp_seconds", "When the newest backup in the S3 store was stored. 0 if there is none.", labels=OBJECT
         )
+        repairs = GaugeMetricFamily(
+            "sealcluster_repair_timestamp_seconds", "When this step last began on a host.", labels=(*OBJECT, "step")
+        )
         reports = self._reports()
         for report in reports:
             view = report.view
@@ -71,6 +76,9 @@ class ReportCollector(Collector):
             found = (*report.problems, *report.housekeeping_problems)
             for reason, number in Counter(str(problem.reason) for problem in found).items():
                 problems.add_metric((*labels, reason), number)
+            steps = sorted(step for treatment in view.state.treatments.values() for step in treatment.steps.items())
+            for step, latest in dict(steps).items():
+                repairs.add_metric((*labels, step), latest)
             expiries = [host.soonest_expiry for host in view.hosts.values() if host.soonest_expiry is not None]
             if expiries:
                 expiry.add_metric(labels, min(expiries))
@@ -82,7 +90,7 @@ class ReportCollector(Collector):
             if view.backups is not None:
                 backup.add_metric(labels, view.backups.found[0].stored if view.backups.found else 0.0)
         count = GaugeMetricFamily("sealcluster_objects", "SealClusters that this process manages and has observed.", value=len(reports))
-        yield from (count, ready, blocked, network, hosts, running, planned, problems, expiry, newest, interval, backup)
+        yield from (count, ready, blocked, network, hosts, running, planned, problems, expiry, newest, interval, backup, repairs)
 
 
 class EtcdCollector(Collector):
@@ -213,8 +221,18 @@ def _host_states(report: Report) -> dict[str, int]:
         "off": sum(host.outage is not None and host.outage.may_be_off for host in view.hosts.values()),
         "repairing": sum(host.outage is not None and host.outage.cause == Cause.REPAIR for host in view.hosts.values()),
         "not_repaired": len({problem.host for problem in report.problems if problem.phase == POWER and problem.host}),
+        "sick": sum(bool(found.host) for found in diagnoses(view)),
+        "etcd_lost": _lost_members(report),
         "bmc_unusable": len(unusable_bmcs(view)),
         "joined": sum(node is not None for node in nodes.values()),
         "ready": sum(node is not None and node.ready for node in nodes.values()),
         "pressure": sum(node is not None and bool(node.pressure) for node in nodes.values()),
     }
+
+
+def _lost_members(report: Report) -> int:
+    """Count the control-plane hosts in service whose etcd member has no quorum, is out of sight, or has damaged data."""
+    view = report.view
+    working = etcd_health.in_quorum(view)
+    members = (host for host in view.control_plane if host.entry and (host.facts is None or view.joined(host)) and not host.set_aside)
+    return sum(host.name not in working or bool(damage_of(view, host)) for host in members)

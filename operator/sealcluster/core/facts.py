@@ -324,6 +324,8 @@ class HostFacts:
     certificates: Mapping[str, str] = field(default_factory=dict)
     """PEM of leaf certificates by name (``apiserver``, ``etcd/server``, ``admin.conf``, …). Only on control-plane hosts."""
     etcd: EtcdFacts | None = None
+    etcd_divergence: str = ""
+    """The ID of its member and the evidence, if the last comparison found that most members have other data."""
     peer_address: str = ""
     """The address in the peer URL of etcd's static pod, also while a restore has set that aside."""
     snapshots: tuple[Snapshot, ...] = ()

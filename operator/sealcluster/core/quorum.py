@@ -47,6 +47,10 @@ class EtcdState:
                 return member
         return None
 
+    def peer_urls(self, joining: str) -> tuple[tuple[str, str], ...]:
+        """Return each peer URL with the name of its member. The one that never started has no name yet, and gets `joining`."""
+        return tuple((member.name or joining, url) for member in self.members for url in member.peer_urls)
+
 
 def _majority(voters: int) -> int:
     return voters // 2 + 1
@@ -67,7 +71,18 @@ def foreign_members(view: ClusterView) -> frozenset[str]:
     if ours not in ids.values():
         staying = Counter(ids[name] for name, entry in view.state.inventory.items() if name in ids and not entry.leaving)
         ours = max(sorted(staying), key=staying.__getitem__, default=ours)
-    return frozenset(name for name, cluster_id in ids.items() if ours and cluster_id != ours)
+    return frozenset(name for name, cluster_id in ids.items() if ours and cluster_id != ours) | split_off(view)
+
+
+def split_off(view: ClusterView) -> frozenset[str]:
+    """Return the hosts whose etcd lists only itself, while two members of the recorded cluster that stay list it among them.
+
+    The first host founds such a cluster when it starts without data. Its flags decide the cluster ID, so that may be the same.
+    """
+    answers = {h.name: h.facts.etcd for h in view.joined_control_plane if h.facts and h.facts.etcd and not h.leaving}
+    ours = (etcd for etcd in answers.values() if etcd.cluster_id == view.state.init.etcd_cluster_id and len(etcd.members) > 2)
+    listed = Counter(member.name for etcd in ours for member in etcd.members)
+    return frozenset(name for name, etcd in answers.items() if len(etcd.members) == 1 and listed[name] >= 2 and not view.restoring)
 
 
 def etcd_state(view: ClusterView) -> EtcdState:

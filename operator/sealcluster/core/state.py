@@ -333,6 +333,8 @@ class Treatment(Record):
     """The boot that this step ends; empty if it does not reboot."""
     cause: str = ""
     """The part that had failed when the latest step began. It quotes no log, because the record has no secrets."""
+    member: str = ""
+    """ID of the etcd member that is being replaced."""
     asked: bool = False
     """True from a person's request until the host is well, or no step is left."""
 

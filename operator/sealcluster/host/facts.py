@@ -169,6 +169,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         previous_versions=frozenset(line for line in lines("previous-versions") if VERSION.fullmatch(line)),
         certificates=_certificates(raw),
         etcd=parse_etcd(texts.get("etcd-status", ""), texts.get("etcd-members", ""), texts.get("etcd-flags", "")) if query.etcd else None,
+        etcd_divergence=word("etcd-divergence", MAX_LINE),
         peer_address=word("etcd-peer"),
         snapshots=host_records.snapshots(lines("snapshots")),
     )
@@ -197,8 +198,13 @@ def _crash(lines: list[str]) -> str:
     found = re.fullmatch(r"([-a-z0-9]{1,63}) [1-9][0-9]* (-?[1-9][0-9]{0,9})(?: (.*))?", lines[0]) if lines else None
     if found is None or found[2] == "143":
         return ""
-    said = " / ".join(printable(line, MAX_LINE) for line in lines[1:][-3:] or [found[3] or "it printed nothing"])
+    said = " / ".join(printable(_words_of(line), MAX_LINE) for line in lines[1:][-3:] or [found[3] or "it printed nothing"])
     return f"{found[1]} keeps crashing (exit code {found[2]}): {said}"
+
+
+def _words_of(line: str) -> str:
+    """Return the message and the error in a line of etcd's log, which is JSON and may be cut off. Other lines stay as they are."""
+    return ": ".join(re.findall(r'"(?:msg|error)":"((?:[^"\\]|\\.)*)', line)) if line.startswith('{"level":') else line
 
 
 def _files(managed: list[str], digests: list[str], query: FactsQuery) -> dict[str, ManagedFile]:

@@ -42,6 +42,7 @@ from sealcluster.phases.registries import Registries
 from sealcluster.phases.remove_hosts import RemoveHosts
 from sealcluster.phases.replace_authorities import ReplaceAuthorities
 from sealcluster.phases.replace_encryption_key import ReplaceEncryptionKey
+from sealcluster.phases.replace_member import ReplaceMember
 from sealcluster.phases.rollout import Rollout
 from sealcluster.phases.spread_dns import SpreadDns
 from sealcluster.phases.teardown import Teardown
@@ -69,6 +70,7 @@ PHASES: tuple[Phase, ...] = (
     ControlPlaneAddress(),
     DriftRepair(),
     EtcdSpace(),
+    ReplaceMember(),
     CheckBmcs(),
     PowerControl(),
     RemoveHosts(),

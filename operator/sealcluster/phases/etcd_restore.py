@@ -19,12 +19,10 @@ from dataclasses import replace
 from sealcluster.api import RESTORE_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
-from sealcluster.core.digest import digest
 from sealcluster.core.errors import StateConflict
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import HOST_PODS_JOB, RETURN_JOB
 from sealcluster.core.ops import (
-    EtcdMember,
     Job,
     Op,
     PrepareRestore,
@@ -50,7 +48,7 @@ from sealcluster.phases.steps.after_restore import (
     refresh_configuration,
     restart_host_pods,
 )
-from sealcluster.phases.steps.etcd_lock import etcd_lock
+from sealcluster.phases.steps.etcd_lock import add_or_promote
 from sealcluster.phases.steps.requests import record_refusal
 from sealcluster.rules import waits
 from sealcluster.rules.etcd.after_restore import hosts_with_former_addresses, next_refresh, pending_after_restore
@@ -176,7 +174,7 @@ class EtcdRestore(Phase):
         elif action.type is ENCRYPT:
             await encrypt_secrets(context, view)
         elif action.type in (ADD, PROMOTE):
-            await _change_members(context, view, action)
+            await add_or_promote(context, view, action, restore_digest(view, view.state.restore.request), Reason.RESTORE_FAILED)
         else:
             await _run_job(context, view, action)
 
@@ -456,7 +454,7 @@ def _operation(view: ClusterView, action: Action) -> Op:
     if action.type is START:
         source = view.hosts[source_name].facts
         image = source.pod_images.get(ETCD_MANIFEST, "") if source is not None else ""
-        return StartEtcdMember(_peer_urls(view, action.host), image)
+        return StartEtcdMember(etcd_state(view).peer_urls(action.host), image)
     simple: dict[ActionType, Op] = {
         STOP: StopControlPlane(),
         RETURN: StopControlPlane(record.version),
@@ -473,26 +471,6 @@ def _highest_revision(view: ClusterView) -> int:
         if host.facts is not None:
             revisions += [snapshot.revision for snapshot in host.facts.snapshots]
     return max(revisions, default=0)
-
-
-def _peer_urls(view: ClusterView, joining: str) -> tuple[tuple[str, str], ...]:
-    """Return each peer URL in etcd's list of members, as a pair of the member's name and the URL."""
-    urls: list[tuple[str, str]] = []
-    for member in etcd_state(view).members:
-        name = member.name or joining  # a member that never started has no name yet
-        urls += [(name, url) for url in member.peer_urls]
-    return tuple(urls)
-
-
-async def _change_members(context: Context, view: ClusterView, action: Action) -> None:
-    """Add the action's subject to etcd as a learner, or promote it if it is one already."""
-    host = view.hosts[action.subject]
-    member = etcd_state(view).member(host.name, host.peer_ip)
-    peer_url = f"https://{host.peer_ip}:2380"
-    op = EtcdMember("add", peer_url) if member is None else EtcdMember("promote", member.id)
-    key = digest(op.action, op.member_id, restore_digest(view, view.state.restore.request))
-    async with etcd_lock(context, action.host):
-        await context.executor.run(action.host, Job(ETCD_JOB, key, op, 180), reason=Reason.RESTORE_FAILED)
 
 
 # --- changes of the state record --------------------------------------------------------------------------------------

@@ -21,6 +21,7 @@ from sealcluster.core.journal_steps import (
     SETTINGS_JOB,
     UPGRADE_JOB,
 )
+from sealcluster.core.paths import ETCD_MANIFEST
 from sealcluster.core.plan import Action, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import ClusterView
@@ -30,7 +31,7 @@ from sealcluster.rules.bootstrap import INIT_CRI
 from sealcluster.rules.certificates import API_SERVER_JOB, RESTART_CONTROLLERS_JOB, TRUST_JOB, hosts_with_old_authorities
 from sealcluster.rules.gates import reason_to_await_gates
 from sealcluster.rules.host_removal import ETCD_JOB
-from sealcluster.rules.names import running_job
+from sealcluster.rules.names import REPLACE_MEMBER, running_job
 from sealcluster.rules.rollout.operating_system import REBOOT_JOB, TASK_JOB, rebooting
 
 _STOPPING_JOBS = (
@@ -140,6 +141,9 @@ def reason_not_to_disrupt(
     """
     if not host.was_control_plane or not view.initialized or stops not in _CHECKS:
         return None
+    has_pods_aside = host.treatment.member and host.facts is not None and ETCD_MANIFEST not in host.facts.manifests
+    if has_pods_aside and stops not in (Stops.MEMBER, Stops.POWER):
+        return waits.for_step(f"the new etcd member on {host.name}", REPLACE_MEMBER)
     checks = _CHECKS[stops]
     if begins:
         checks = (*_BEFORE_AN_UPDATE, *checks)
@@ -222,6 +226,14 @@ def _quorum_stays(request: _Request) -> Wait | None:
     return waits.etcd_member(awaited)
 
 
+def _no_member_is_replaced(request: _Request) -> Wait | None:
+    """Require that a healthy member stays while another one is replaced, which etcd's list does not show at every step."""
+    replaced = [name for name, each in request.view.state.treatments.items() if each.member and name != request.host.name]
+    if replaced and request.host.name in etcd_state(request.view).healthy:
+        return waits.for_step(f"the new etcd member on {replaced[0]}", REPLACE_MEMBER)
+    return None
+
+
 def _third_member_has_joined(request: _Request) -> Wait | None:
     """Require that a third member joins first, because two members lose their quorum when either of them stops."""
     joining = third_member(request.view)
@@ -286,9 +298,9 @@ _Checks = tuple[Callable[[_Request], Wait | None], ...]
 _CHECKS: Mapping[Stops, _Checks] = {
     Stops.CONTROLLERS: (_no_other_host_stops, _others_serve),
     Stops.API_SERVER: (_no_other_host_stops, _others_serve, _an_api_server_stays),
-    Stops.ETCD: (_no_other_host_stops, _quorum_stays, _others_serve, _third_member_has_joined),
+    Stops.ETCD: (_no_other_host_stops, _quorum_stays, _others_serve, _third_member_has_joined, _no_member_is_replaced),
     Stops.POWER: (_quorum_outlasts_maintenance, _no_other_host_stops),
-    Stops.MEMBER: (_no_other_host_stops,),
+    Stops.MEMBER: (_no_other_host_stops, _no_member_is_replaced),
     Stops.HOST: (_quorum_outlasts_maintenance, _no_update_has_begun, _no_other_host_stops),
 }
 """The checks that a control-plane host must pass, by what the action stops.

@@ -118,11 +118,11 @@ def stopped_units(view: ClusterView, host: HostView) -> tuple[str, ...]:
 def missing_manifests(view: ClusterView, host: HostView) -> tuple[str, ...]:
     """Return the static pods of the control plane whose files are missing or damaged.
 
-    While etcd is being restored, that is no drift.
+    While etcd is being restored, or the host's member replaced, that is no drift.
     """
     if host.facts is None or not host.is_control_plane or not view.joined(host):
         return ()
-    if view.restoring or must_resume(view, host):
+    if view.restoring or must_resume(view, host) or host.treatment.member:
         return ()
     intact = host.facts.manifests - host.facts.damaged_manifests
     return tuple(name for name in CONTROL_PLANE_MANIFESTS if name not in intact)

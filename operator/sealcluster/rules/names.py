@@ -21,8 +21,10 @@ BACKUPS = "backups"
 ETCD_RESTORE = "etcd-restore"
 ETCD_SNAPSHOTS = "etcd-snapshots"
 REPLACE_AUTHORITIES = "replace-authorities"
+REPLACE_MEMBER = "replace-member"
 """Names of the phases whose actions others look for."""
 
+NEW_MEMBER_JOB = "etcd-replace-start"
 JOIN_JOBS = frozenset({JOIN_JOB, RESET_JOB})
 JOIN_TIMEOUT = 600.0
 """Seconds after which a join is ended on its host."""

@@ -289,6 +289,7 @@ async def test_only_load_balancers_that_are_on_the_host_are_probed(m1):
     [
         ("haproxy 2 1 ", "echo cannot bind >&2; echo Exiting.", "haproxy keeps crashing (exit code 1): cannot bind / Exiting."),
         ("haproxy 1 128 exec format error", "echo no log >&2; exit 1", "haproxy keeps crashing (exit code 128): exec format error"),
+        ("lvscare 2 2 ", "echo panic: no route; seq 900", "lvscare keeps crashing (exit code 2): panic: no route"),
         ("haproxy 0 1 ", "echo failed once", ""),
         ("haproxy 3 0 ", "echo running", ""),
         ("haproxy 3 143 ", "echo being replaced", ""),

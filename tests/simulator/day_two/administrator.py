@@ -98,7 +98,7 @@ class Administrator:
 
     def add_host(self, name: str, number: int, role: str) -> None:
         """Add a new machine to the manifest, with its BMC if the others have one."""
-        more = {"bmc": bmcs.entry(name)} if self.spec.get("hostRepair") else {}
+        more = {"bmc": bmcs.entry(name)} if "after" in self.spec.get("hostRepair", {}) else {}
         self.hosts.append(specs.host(name, number, role, **more))
 
     def give_up(self, name: str) -> None:

@@ -118,7 +118,7 @@ class ControlPlanes:
     def _etcd_runs(self, machine: Machine, member: Member, now: float) -> bool:
         valid = now < expiry.ends(machine, expiry.ETCD_CERTIFICATE)
         binds = all(self.network.at(address) is machine for address in machine.node_ips[:1])
-        starts = binds and not etcd_tuning.refusal(etcd_tuning.of(machine))
+        starts = binds and not member.crash and not etcd_tuning.refusal(etcd_tuning.of(machine))
         return (
             valid and starts and machine.powered and self.member_of(machine) == member.id and self.pods.answers(machine, "etcd.yaml", now)
         )

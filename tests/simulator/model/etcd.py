@@ -35,6 +35,10 @@ class Member:
     """What it reports as in use. It finds that out only when it writes."""
     busy_until: float = 0.0
     """End of its defragmentation. Until then it votes, but answers no client."""
+    crash: str = ""
+    """A fault: the words with which it ends at every start, because its data are damaged."""
+    diverged: bool = False
+    """A fault: it runs with other values than the rest."""
 
 
 @dataclass

@@ -55,6 +55,8 @@ async def take_snapshot(run: Execution, op: TakeSnapshot) -> None:
     kube = planes.of(machine)
     if kube is None or not planes.etcd_healthy(machine, kube, run.now):
         raise Failed(69, "taking a snapshot of etcd: etcd does not run on this host")
+    if not op.urgent:
+        _compare_members(run)
     if machine.files.full:
         raise Failed(73, "taking a snapshot of etcd: a tenth of the disk must stay free for etcd")
     taken = run.now
@@ -68,6 +70,18 @@ async def take_snapshot(run: Execution, op: TakeSnapshot) -> None:
     machine.snapshots = tuple(s for place, s in enumerate(known) if place < op.keep or s.number in op.spared)
     machine.snapshot_contents[snapshot.revision] = content
     run.model.snapshots[hashlib.sha256(content_of(snapshot)).hexdigest()] = content
+
+
+def _compare_members(run: Execution) -> None:
+    """Fail if most members have other data than this one, now or at an earlier comparison."""
+    etcd, member = _answering_member(run, "taking a snapshot of etcd")
+    voters = etcd.voters()
+    if member.diverged and 2 * sum(etcd.alive(other) and not other.diverged for other in voters) > len(voters):
+        words = f"etcd has other data than most members: its hash at revision {etcd.revision} is 1, theirs is 2"
+        run.machine.etcd_divergence = f"{member.id} {words}"
+    blamed, _, words = run.machine.etcd_divergence.partition(" ")
+    if blamed == member.id and len(voters) > 2:
+        raise Failed(65, f"taking a snapshot of etcd: {words}")
 
 
 def _answering_member(run: Execution, doing: str) -> tuple[EtcdCluster, Member]:
@@ -160,6 +174,8 @@ def _read_member(run: Execution) -> dict[str, Any]:
     kube = planes.of(run.machine)
     if kube is None or not run.machine.files.exists(ETCD_DATA):
         raise Failed(66, "preparing the restore of etcd: this host has no data of etcd")
+    if (member := kube.etcd.members.get(planes.member_of(run.machine) or "")) and member.crash:
+        raise Failed(1, f"preparing the restore of etcd: {member.crash}")
     return copy.deepcopy(planes.etcd_of(run.machine, kube).content or {name: getattr(kube, name) for name in CONTENT})
 
 
@@ -211,6 +227,8 @@ async def start_member(run: Execution, op: StartEtcdMember) -> None:
     member = known[url]
     await run.spend(1.0)
     if machine.aside:
+        if not member.learner:
+            run.model.violate(f"{machine.name}: a voter of etcd starts without its data")
         image = max(_image_in(machine.aside["etcd.yaml"]), op.image, key=_minor)
         if _minor(image) < kube.etcd.version:
             run.model.violate(f"{machine.name}: {image} cannot join an etcd cluster of a newer version")

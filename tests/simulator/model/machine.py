@@ -211,6 +211,8 @@ class Machine:
     """Digest of a restore, and the content of the new data that wait for it."""
     restores: frozenset[str] = frozenset()
     """Digests of the restores that have replaced the data with a snapshot of this machine."""
+    etcd_divergence: str = ""
+    """What the last comparison of etcd's members has left."""
     damages_snapshots: bool = False
     """True: every new snapshot is damaged, as by a broken disk."""
     hosts_copy: tuple[tuple[str, str], ...] | None = None

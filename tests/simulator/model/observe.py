@@ -131,6 +131,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         previous_versions=frozenset(machine.previous_manifests),
         certificates=_certificates(machine) if query.certificates else {},
         etcd=_etcd(model, machine, now) if query.etcd else None,
+        etcd_divergence=machine.etcd_divergence if query.etcd else "",
         snapshots=machine.snapshots,
     )
 
@@ -150,7 +151,11 @@ def _pod_crashes(model: Model, machine: Machine, query: FactsQuery) -> dict[str,
         return {}
     lines = {manifest.removesuffix(".yaml"): line for (name, manifest), line in model.pods.crashing.items() if name == machine.name}
     if not machine.files.exists(ETCD_DATA) and model.pods.answers(machine, "etcd.yaml", model.now()):
-        lines["etcd"] = "the member has no data"
+        lines["etcd"] = "discovery failed: member 8e9e05c52164694d has already been bootstrapped"
+    kube = model.control_planes.of(machine)
+    member = kube.etcd.members.get(model.control_planes.member_of(machine) or "") if kube is not None else None
+    if member is not None and member.crash and model.pods.answers(machine, "etcd.yaml", model.now()):
+        lines["etcd"] = member.crash
     return {name: f"{name} keeps crashing (exit code 1): {line}" for name, line in lines.items()}
 
 

@@ -152,8 +152,9 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.ETCD_CORRUPT: for_cluster(
         C.ETCD_HEALTHY,
         TERMINAL,
-        "etcd has found that its members hold different data, and has raised the alarm CORRUPT. SealCluster never clears it.",
-        "Restore etcd from a snapshot of another host than the message names.",
+        "The data of an etcd member are damaged, or differ from those of the others. With spec.hostRepair.rebuild, SealCluster replaces "
+        "the member. It never clears the alarm CORRUPT.",
+        "Restore etcd from a snapshot of another host than the message names, unless the message offers to replace the member.",
     ),
     Reason.ETCD_MEMBERS_DIFFER: for_cluster(
         C.ETCD_HEALTHY,

@@ -57,7 +57,9 @@ def _repair_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
     if duration(spec.host_repair.after).total_seconds() < _SHORTEST_SILENCE:
         yield FieldError("spec.hostRepair.after", "must be at least 1m, because Kubernetes needs almost as long to notice a dead Node")
     if not spec.host_repair.rebuild and all(host.bmc is None for host in spec.hosts):
-        yield FieldError("spec.hostRepair", "needs hosts with a bmc: add that to their entries in spec.hosts, set rebuild, or remove this field")
+        yield FieldError(
+            "spec.hostRepair", "needs hosts with a bmc: add that to their entries in spec.hosts, set rebuild, or remove this field"
+        )
 
 
 def _network_errors(spec: SealClusterSpec) -> Iterator[FieldError]:

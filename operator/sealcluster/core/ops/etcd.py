@@ -119,10 +119,12 @@ class StartEtcdMember(Op):
     """(name, peer URL), this host included."""
     image: str = ""
     """etcd's image on the first member. The host takes it if its own is of an older minor version."""
+    kept_as: str = "before-restore"
+    """Suffix of the directory in which the old data stay."""
 
     def inputs(self) -> Inputs:
         members = ",".join(f"{word(name)}={word(url)}" for name, url in self.members)
-        return Inputs({"members": members, "cluster_image": self.image})
+        return Inputs({"members": members, "cluster_image": self.image, "kept_as": self.kept_as})
 
 
 @operation(script="op_refresh_configuration", repeatable=True, secrets={"config": tokens_in}, unit="")

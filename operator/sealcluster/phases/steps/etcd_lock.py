@@ -12,6 +12,8 @@ from sealcluster.core.digest import digest
 from sealcluster.core.errors import JobFailed, TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import EtcdMember, Job
+from sealcluster.core.plan import Action
+from sealcluster.core.quorum import etcd_state
 from sealcluster.core.state import StateRecord
 from sealcluster.core.unknown import UNKNOWN
 from sealcluster.core.view import ClusterView
@@ -48,6 +50,15 @@ async def remove_member(context: Context, view: ClusterView, host: HostView, *, 
     job = Job(ETCD_JOB, digest("remove", member.id), EtcdMember("remove", member.id), timeout=120)
     async with etcd_lock(context, on):
         await context.executor.run(on, job, reason=Reason.ETCD_UNHEALTHY)
+
+
+async def add_or_promote(context: Context, view: ClusterView, action: Action, occasion: str, reason: Reason) -> None:
+    """Add the action's subject to etcd as a learner, or promote it if it is one already. `occasion` enters the job's digest."""
+    host = view.hosts[action.subject]
+    member = etcd_state(view).member(host.name, host.peer_ip)
+    op = EtcdMember("add", f"https://{host.peer_ip}:2380") if member is None else EtcdMember("promote", member.id)
+    async with etcd_lock(context, action.host):
+        await context.executor.run(action.host, Job(ETCD_JOB, digest(op.action, op.member_id, occasion), op, 180), reason=reason)
 
 
 async def ensure_no_etcd_job(context: Context, host: HostView) -> None:

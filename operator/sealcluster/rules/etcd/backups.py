@@ -10,9 +10,11 @@ from sealcluster.core.facts import Backup, Snapshot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.permits import UPKEEP
 from sealcluster.core.view import ClusterView
+from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.etcd.snapshots import (
     KEYS_JOB,
     has_failed_snapshot,
+    has_former_snapshots,
     has_healthy_member,
     keys_awaiting_backup,
     ready_waits_for,
@@ -76,9 +78,10 @@ def _source_host(view: ClusterView) -> HostView | None:
     All hosts have snapshots of the same data, so one is enough.
     """
     hosts = [host for host in view.joined_control_plane if host.facts is not None and not host.leaving]
+    hosts = [host for host in hosts if not damage_of(view, host) and not host.treatment.member]
     if any(ready_waits_for(view, host) for host in hosts):  # the first snapshots are one round, whichever ends first
         return None
-    with_snapshots = [host for host in hosts if _snapshots(host)]
+    with_snapshots = [host for host in hosts if _snapshots(host) and not has_former_snapshots(host)]
     keys = keys_awaiting_backup(view)
     if keys is not None:
         # Only a snapshot from after the change is sure to be readable with the new keys.

@@ -119,9 +119,9 @@ def _wrong_addresses(view: ClusterView) -> Iterator[str]:
 
 
 def _settled_hosts(view: ClusterView) -> list[HostView]:
-    """Return the reachable control-plane hosts that have joined and are not moving."""
+    """Return the reachable control-plane hosts that have joined, are not moving, and keep their member."""
     reachable = (host for host in view.control_plane if host.facts is not None)
-    return [host for host in reachable if view.joined(host) and at_rest(view, host)]
+    return [host for host in reachable if view.joined(host) and at_rest(view, host) and not host.treatment.member]
 
 
 def _leads_elsewhere(member: ObservedMember, host: HostView) -> bool:

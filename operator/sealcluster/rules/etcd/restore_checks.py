@@ -18,6 +18,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.commands import offer, restore_command
+from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.etcd.health import members_without_host
 from sealcluster.rules.etcd.restore import (
     OWN_DATA,
@@ -313,6 +314,16 @@ def _remedy_with_other_snapshot(view: ClusterView, lost: Sequence[HostView], rev
     return f"{_bring_back(view)} {OR_LOST}, build the control plane again from a backup: {command}"
 
 
+def remedy_for_damage(view: ClusterView) -> str:
+    """Return the remedy for a damaged member that cannot be replaced: a restore from an intact member, else from a snapshot."""
+    survivor = _best_survivor(view)
+    source = f"{survivor.name}/{OWN_DATA}" if survivor is not None and _runs_etcd(survivor) else _other_snapshot(view, math.inf)
+    if source is None:
+        return "build the control plane again from a backup: sealcluster recover BACKUP --identity FILE --rebuild"
+    request = unused_value(view.state, RESTORE_ANNOTATION, source)
+    return offer(f"restore etcd: {restore_command(view, request)}", {RESTORE_ANNOTATION: request}, "repair the control plane")
+
+
 def _best_survivor(view: ClusterView) -> HostView | None:
     """Return the member whose data are most likely the latest: one that runs, then the one with the newest snapshot."""
 
@@ -323,7 +334,7 @@ def _best_survivor(view: ClusterView) -> HostView | None:
 
     reachable = (host for host in members(view) if host.facts is not None and not out_of_reach(host))
     candidates = (host for host in reachable if not host.leaving and host.name not in foreign_members(view))
-    return max(candidates, key=rank, default=None)
+    return max((host for host in candidates if not damage_of(view, host)), key=rank, default=None)
 
 
 def _runs_etcd(host: HostView) -> bool:

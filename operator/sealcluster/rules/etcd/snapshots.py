@@ -13,7 +13,7 @@ from sealcluster.core.requests import is_served
 from sealcluster.core.unknown import UNKNOWN, Answer
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.generations import keys_digest
-from sealcluster.rules.names import ETCD_SNAPSHOTS
+from sealcluster.rules.names import ETCD_SNAPSHOTS, NEW_MEMBER_JOB
 
 SNAPSHOTS = UPKEEP.also_during(Activity.MAINTENANCE, Activity.REMOVAL).without(*RECORDS)
 """A snapshot is most useful when something else is wrong."""
@@ -50,6 +50,13 @@ def has_failed_snapshot(view: ClusterView, host: HostView) -> bool:
     return action_key(ETCD_SNAPSHOTS, host.name, TAKE) in view.failures
 
 
+def has_former_snapshots(host: HostView) -> bool:
+    """Return whether the host has taken no snapshot since its damaged member was replaced."""
+    if host.facts is None or not host.done(NEW_MEMBER_JOB):
+        return False
+    return not any(host.done(step) and host.facts.after(step, NEW_MEMBER_JOB) for step in SNAPSHOT_JOBS)
+
+
 def reason_for_snapshot(view: ClusterView, host: HostView) -> str | None:
     """Return why this host needs a snapshot now, or None if it needs none."""
     if host.facts is None:
@@ -73,6 +80,8 @@ def _reason_by_schedule(view: ClusterView, host: HostView) -> str | None:
     interval = duration(view.spec.etcd.snapshots.interval).total_seconds()
     if view.observed_for < min(interval, STARTUP_DELAY):
         return None
+    if has_former_snapshots(host):
+        return "its member was replaced"
     if not host.facts.snapshots:
         is_due = _seconds_since_join(view, host) >= min(interval, FIRST_SNAPSHOT_WITHIN)
         return "there is none" if is_due else None

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from sealcluster.api.conditions import Reason
-from simulator import add_ons
+from simulator import add_ons, etcd_damage
 from simulator.day_two.administrator import Administrator
 from simulator.day_two.lasting import Fault, has_reason, names_host, network_names
 from simulator.model import lost_nodes
@@ -102,6 +102,18 @@ async def fill_etcd(admin: Administrator) -> None:
             prevents_ready=lambda: admin.kube.etcd is etcd and etcd.alarm,  # a higher quota also ends it
         )
     )
+
+
+async def damage_member(admin: Administrator) -> None:
+    """Allow repairs, and damage the data of one member of an etcd that can spare it."""
+    etcd = admin.kube.etcd
+    working = [member for member in etcd.voters() if etcd.alive(member)]
+    if len(working) < 3:
+        return
+    damage = admin.rng.choice([etcd_damage.garble, etcd_damage.delete])
+    damage(admin.kube, admin.model.machine(admin.rng.choice(working).machine))
+    admin.spec["hostRepair"] = {**admin.spec.get("hostRepair", {}), "rebuild": True}
+    admin.apply()
 
 
 def _break_pod_traffic(admin: Administrator, broken: set[str], what: str) -> None:

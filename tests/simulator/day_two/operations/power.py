@@ -17,7 +17,7 @@ async def name_bmcs(admin: Administrator) -> None:
     """Give every host its BMC, ask for repairs, and give the BMCs time to be checked."""
     for host in admin.hosts:
         host["bmc"] = bmcs.entry(host["name"])
-    admin.spec["hostRepair"] = {"after": "1m"}
+    admin.spec["hostRepair"] = {**admin.spec.get("hostRepair", {}), "after": "1m"}
     admin.apply()
     await admin.wait(20, until=lambda report: len(report.view.state.bmcs) == len(admin.hosts))
 

@@ -72,14 +72,19 @@ test_static_pods() {
 	(cd "$R/etc/kubernetes/manifests" && grep -l -E -e '^[^#]*--leader-elect(=[fF0]|-resource-name)' kube-*.yaml)
 }
 
-# show_container <seconds> <id> <title>...: its name, restarts, exit code and the runtime's message, then its last lines.
+# show_container <seconds> <id> <title>...: its name, restarts, exit code and the runtime's message, then why it ended, else its last lines.
+# Go prints the cause first, and then a stack trace that may have thousands of lines.
 show_container() {
 	seconds=$1 container=$2
 	shift 2
 	section "$@"
 	timeout "$seconds" crictl inspect -o go-template \
 		--template '{{with .status}}{{.metadata.name}} {{.metadata.attempt}} {{.exitCode}} {{.message}}{{end}}' "$container" &&
-		said=$(timeout "$seconds" crictl logs --tail 3 "$container" 2>&1) && printf '\n%s\n' "$said" | cut -c 1-1000
+		said=$(timeout "$seconds" crictl logs --tail 5000 "$container" 2>&1) || return
+	echo
+	printf '%s\n' "$said" | grep -a -m 1 -E '^(panic: |\{"level":"(panic|fatal)")' | cut -c 1-1000 | grep -a . ||
+		printf '%s\n' "$said" | grep -a -m 2 -o -E '^fatal error: .{1,200}|signal SIGBUS: bus error' ||
+		printf '%s\n' "$said" | tail -n 3 | cut -c 1-1000
 }
 
 # has_images <directory of a registry's tree>: does it have a blob, and a repository besides that of our parts?

@@ -59,17 +59,17 @@ prepare_data() {
 		fail "$doing: writing $data failed: $(disk_usage "$data")"
 }
 
-# set_data_aside: keeps etcd's data from before the restore, beside those from before earlier ones. A person may need them. Only once: after a crash,
+# set_data_aside [suffix]: keeps etcd's data from before the restore, beside those from before earlier ones. A person may need them. Only once: after a crash,
 # new data may be there.
 set_data_aside() {
 	[ ! -e "$aside/emptied" ] || return 0
 	for old in "$data/member" "$wal"; do
 		[ -n "$old" ] && [ -e "$old" ] || continue
-		kept=$old.before-restore
+		kept=$old.${1:-before-restore}
 		count=1
 		while [ -e "$kept" ]; do
 			count=$((count + 1))
-			kept=$old.before-restore.$count
+			kept=$old.${1:-before-restore}.$count
 		done
 		mv "$old" "$kept" && sync "${old%/*}" || return 1
 	done

@@ -5,6 +5,7 @@
 # Variables: version keep spared
 doing='taking a snapshot of etcd'
 work=$snapshots/.work
+here=https://127.0.0.1:2379
 
 # etcd_process <container>: directory in /proc of the container's etcd. Commands that people run in the container have processes too.
 etcd_process() {
@@ -29,9 +30,68 @@ find_etcd() {
 }
 
 etcdctl_here() {
-	pki=$R/etc/kubernetes/pki/etcd
-	ETCDCTL_API=3 "$tools/etcdctl" --endpoints=https://127.0.0.1:2379 --cacert="$pki/ca.crt" --cert="$pki/server.crt" \
+	etcdctl_at "$here" "$@"
+}
+
+# etcdctl_at <URL> <argument>...
+etcdctl_at() {
+	pki=$R/etc/kubernetes/pki/etcd endpoint=$1
+	shift
+	ETCDCTL_API=3 "$tools/etcdctl" --endpoints="$endpoint" --cacert="$pki/ca.crt" --cert="$pki/server.crt" \
 		--key="$pki/server.key" "$@"
+}
+
+# revision_at <URL>: the member's revision once it has applied every confirmed write.
+revision_at() {
+	etcdctl_at "$1" get health -w json | json revision | grep .
+}
+
+# hash_at <URL> <revision>: the member's last compaction, and the hash of its keys from there up to this revision.
+hash_at() {
+	answer=$(etcdctl_at "$1" --command-timeout=120s endpoint hashkv --rev "$2" -w json) || return 1
+	printf '%s:%s\n' "$(printf '%s' "$answer" | json compact_revision)" "$(printf '%s' "$answer" | json hash)"
+}
+
+# verdict <URL of each voter>...: what most members say of this one: `same`, or how it differs. Empty if no majority says the same.
+verdict() {
+	first=$(revision_at "$here") && own=$(hash_at "$here" "$first") || return 0
+	for url; do
+		# Revisions that are read one after another never fall, whichever member answers.
+		theirs=$(revision_at "$url") && later=$(revision_at "$here") || continue
+		if [ "$theirs" -gt "$later" ]; then
+			echo 'its revision is lower after the same writes'
+		elif [ "$theirs" -lt "$first" ]; then
+			echo 'its revision is higher after the same writes'
+		elif other=$(hash_at "$url" "$first") && [ "${other%:*}" = "${own%:*}" ]; then
+			[ "$other" = "$own" ] && echo same || echo "its hash at revision $first is ${own#*:}, theirs is ${other#*:}"
+		fi
+	done | sort | uniq -c | while read -r votes words; do
+		[ $((2 * votes)) -le $# ] || printf '%s\n' "$words"
+	done
+}
+
+# Fails if most members have other data than this one twice in a row, and leaves the evidence for the next observation. Only their agreement
+# takes it back. etcd's own periodic check would stop all members with an alarm.
+compare_members() {
+	id=$(etcdctl_here endpoint status -w simple | cut -d , -f 2 | tr -d ' ')
+	# shellcheck disable=SC2046 # the URLs are words
+	set -- $(etcdctl_here member list -w simple 2>/dev/null | awk -F ', ' '$6 == "false" { sub(/,.*/, "", $5); print $5 }')
+	[ $# -ge 3 ] && [ -n "$id" ] || return 0
+	suspected=''
+	for _ in 1 2 3; do
+		said=$(verdict "$@" 2>/dev/null)
+		if [ "$said" = same ]; then
+			rm -f "$S/etcd-divergence"
+			return 0
+		elif [ -n "$said" ] && [ -n "$suspected" ]; then
+			replace "$S/etcd-divergence" "$id etcd has other data than most members: $said" || fail "$doing: $said: $(disk_usage "$S")"
+			break
+		fi
+		suspected=$said
+		sleep 1
+	done
+	if read -r blamed said 2>/dev/null <"$S/etcd-divergence" && [ "$blamed" = "$id" ]; then fail "$doing: $said" 65; fi
+	echo 'no majority of the members has confirmed the data of this one' >&2
 }
 
 # The snapshot, its restored copy and that copy's first log segment of 64 MiB must fit, and a tenth of the disk must stay free: etcd needs room,
@@ -140,6 +200,7 @@ take_snapshot() {
 	command exec 7<"$S" && flock 7 || fail "$doing: locking $S failed" 75
 	trap 'rm -rf "$work"' EXIT
 	[ -n "${1-}" ] || yield_to_etcd
+	[ -n "${1-}" ] || compare_members
 	check_room
 	save
 	if find_tool; then prove; else check_digest; fi

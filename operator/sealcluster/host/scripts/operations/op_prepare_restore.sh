@@ -2,6 +2,7 @@
 # Uses: etcd restore
 # Inputs: revision above size version
 doing='preparing the restore of etcd'
+[ "$step" != etcd-replace-check ] || doing='preparing a new member of etcd'
 umask 077
 
 running_container etcd >/dev/null || fail "$doing: the container runtime does not answer; containerd must run" 69

@@ -1,7 +1,7 @@
-# Starts etcd on this host as a new member, without the data of the cluster that was replaced, then the rest of the control plane.
+# Starts etcd on this host as a new member, without its former data, then the rest of the control plane.
 # Uses: restore
-# Inputs: members cluster_image
-doing='joining the restored etcd'
+# Inputs: members cluster_image kept_as
+doing='starting a new member of etcd'
 umask 077
 
 # minor_of <image>: major and minor version in its tag as one number; 0 if it has none.
@@ -27,7 +27,7 @@ if [ -e "$aside/etcd.yaml" ]; then
 	newer=''
 	own=$(minor_of "$image")
 	if [ "$own" -gt 0 ] && [ "$(minor_of "$cluster_image")" -gt "$own" ]; then newer=$cluster_image; fi
-	set_data_aside || fail "$doing: moving $data/member aside failed: $(disk_usage "$data")"
+	set_data_aside "$kept_as" || fail "$doing: moving $data/member aside failed: $(disk_usage "$data")"
 	# The copies tell whether somebody edited the manifest.
 	for file in "$S/manifests/etcd.yaml" "$S/manifests/healthy/etcd.yaml" "$aside/etcd.yaml"; do
 		new_manifest "$file" || fail "$doing: writing $file failed: $(disk_usage "$S")"

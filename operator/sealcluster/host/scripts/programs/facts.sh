@@ -290,6 +290,7 @@ fi
 if [ -n "$WANT_ETCD" ]; then
 	section etcd-flags
 	grep -e '^[^#]*--quota-backend-bytes=' "$R/etc/kubernetes/manifests/etcd.yaml" 2>/dev/null
+	show etcd-divergence "$S/etcd-divergence"
 	section etcd-peer
 	for f in "$R/etc/kubernetes/manifests/etcd.yaml" "$S/restore/etcd.yaml"; do
 		[ -e "$f" ] && sed -n 's#^ *- --initial-advertise-peer-urls=https://\([0-9.]*\):2380$#\1#p' "$f" && break

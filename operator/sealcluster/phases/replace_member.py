@@ -1,0 +1,189 @@
+"""Replace an etcd member whose data are damaged. The other members have every write, so nothing is restored.
+
+The member leaves etcd before its data are set aside, because a voter that returns empty has forgotten its votes.
+"""
+
+from collections.abc import Callable, Iterable
+
+from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity, was_drained_for_maintenance
+from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
+from sealcluster.core.ops import Job, PrepareRestore, StartEtcdMember, StopControlPlane
+from sealcluster.core.paths import ETCD_MANIFEST
+from sealcluster.core.permits import OUT_OF_SERVICE, UPKEEP
+from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
+from sealcluster.core.quorum import etcd_state, reason_not_to_add, reason_not_to_remove
+from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
+from sealcluster.phases.base import Context, Phase
+from sealcluster.phases.steps.etcd_lock import add_or_promote, remove_member
+from sealcluster.rules import waits
+from sealcluster.rules.commands import repair_command
+from sealcluster.rules.etcd.damage import damage_of
+from sealcluster.rules.etcd.health import CORRUPT, alarms, answers, in_quorum
+from sealcluster.rules.etcd.lock import unreachable_holder, waiting_for_holder
+from sealcluster.rules.etcd.restore_checks import remedy_for_damage
+from sealcluster.rules.etcd.snapshots import DAY
+from sealcluster.rules.etcd.versions import running_etcd
+from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, ours
+from sealcluster.rules.names import NEW_MEMBER_JOB, REPLACE_MEMBER, running_job
+from sealcluster.rules.treatment import may_interrupt
+
+BEGIN = ActionType("begin", "begin to replace its etcd member", Stops.MEMBER, permit=UPKEEP)
+STOP = ActionType("stop", "stop the control plane", Stops.MEMBER)
+REMOVE = ActionType("remove", "remove the etcd member of {subject}", Stops.MEMBER, changes_members=True)
+ADD = ActionType("add", "add a new etcd member for {subject}", Stops.MEMBER, changes_members=True)
+START = ActionType("start", "start etcd as a new member", Stops.NOTHING)
+PROMOTE = ActionType("promote", "make {subject} a voting member of etcd", Stops.MEMBER, changes_members=True)
+END = ActionType("end", "end the replacement of the etcd member of {subject}", Stops.NOTHING)
+
+_JOBS = {BEGIN: "etcd-replace-check", STOP: "etcd-replace-stop", START: NEW_MEMBER_JOB}
+"""The journal steps on the damaged host."""
+
+
+class ReplaceMember(Phase):
+    """The phase that replaces a damaged member. Its steps follow from etcd's list of members and the host's journal."""
+
+    name = REPLACE_MEMBER
+    title = "replacing an etcd member"
+    permit = UPKEEP.also_during(Activity.REMOVAL, *OUT_OF_SERVICE)  # a learner that stays would keep every host from joining
+    installs = False
+    stall_reason = Reason.ETCD_UNHEALTHY
+    changes_nodes = True
+    exclusive_jobs = frozenset(_JOBS.values())
+
+    def plan(self, view: ClusterView) -> PhasePlan:
+        """Plan the next step of the running replacement, else begin one, or report why none begins."""
+        running = [view.hosts[name] for name, each in view.state.treatments.items() if each.running == self.name]
+        actions = [_action(view, host, _next_step(view, host), "the member's data are damaged") for host in running]
+        problems = []
+        for host in view.joined_control_plane:
+            evidence = damage_of(view, host)
+            if not evidence or host.treatment.running or host.set_aside or host.leaving or alarms(view, CORRUPT):
+                continue
+            if refusal := _reason_it_is_unsafe(view, host) or _reason_to_ask(view, host):
+                text = f"{host.name}: {evidence}; the member is not replaced, because {refusal[0]}"
+                problems.append(Problem(Reason.ETCD_CORRUPT, text, host.name, self.name, refusal[1], cluster=True))
+            elif not running:
+                actions.append(_action(view, host, BEGIN, evidence))
+                text = f"{host.name}: {evidence}"
+                problems.append(Problem(Reason.ETCD_CORRUPT, text, host.name, self.name, "the member is replaced", terminal=False))
+        return PhasePlan(tuple(actions), tuple(problems))
+
+    async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
+        """Carry out one step. Each is safe to repeat."""
+        host = view.hosts[action.subject or action.host]
+        if action.type is END:
+            await context.executor.update_state(lambda state: state.with_treatment(host.name, running="", member=""))
+        elif action.type is REMOVE:
+            await remove_member(context, view, host, on=action.host)
+        elif action.type in (ADD, PROMOTE):
+            await add_or_promote(context, view, action, host.treatment.member, Reason.ETCD_UNHEALTHY)
+        else:
+            await context.executor.run(host.name, _job(view, host, action.type), reason=Reason.ETCD_UNHEALTHY)
+        if action.type is BEGIN:  # its job has only checked the host
+            steps = {**host.treatment.steps, self.name: view.now}
+            begun = {"steps": steps, "running": self.name, "cause": "etcd", "member": _member_id(view, host)}
+            await context.executor.update_state(lambda state: state.with_treatment(host.name, **begun))
+
+    def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
+        """Return all members, because all of them see the change."""
+        return [host.name for host in view().joined_control_plane]
+
+
+def _reason_it_is_unsafe(view: ClusterView, host: HostView) -> tuple[str, str] | None:
+    """Return why etcd cannot do without this member, and the remedy. None if it can."""
+    members = [other for other in view.hosts.values() if other.entry and other.was_control_plane]
+    etcd = etcd_state(view)
+    others = {each.name for each in etcd.voters or members} - {host.name}
+    if view.adopted:
+        return "the cluster is only adopted", remedy_for_damage(view)
+    if etcd.voters and not _member_id(view, host):
+        return "etcd does not list it", "remove the host from spec.hosts and add it again"
+    if len(others) < 2:
+        return "etcd has fewer than three members", remedy_for_damage(view)
+    for other in (view.hosts.get(name, HostView(name)) for name in sorted(others)):
+        if damage_of(view, other):
+            return f"the data on {other.name} are damaged too", remedy_for_damage(view)
+        if other.set_aside and was_drained_for_maintenance(other):
+            return f"{other.name} is in maintenance", f"end the maintenance of {other.name}"
+    # Without a quorum, no member is healthy. Those that do not even answer are the cause.
+    if unhealthy := ", ".join(sorted(others - answers(view).keys() or others - etcd.healthy)):
+        return f"etcd is not healthy on {unhealthy}", "repair that first"
+    return None
+
+
+def _reason_to_ask(view: ClusterView, host: HostView) -> tuple[str, str] | None:
+    """Return why a person must ask for the replacement, and how. None if it is allowed."""
+    remedy = f"replace it, which keeps its old data: {repair_command(view, host.name)}"
+    if not may_interrupt(view, host):
+        return "spec.hostRepair.rebuild is not set", remedy
+    counted = [host.treatment] if host.treatment.asked else view.state.treatments.values()
+    if any(abs(view.now - each.steps[REPLACE_MEMBER]) < DAY for each in counted if REPLACE_MEMBER in each.steps):
+        return "one was replaced less than a day ago", f"check the disk, then {remedy}"
+    return None
+
+
+def _member_id(view: ClusterView, host: HostView) -> str:
+    member = etcd_state(view).member(host.name, host.peer_ip)
+    return member.id if member else ""
+
+
+def _next_step(view: ClusterView, host: HostView) -> ActionType:
+    """Return the next step of the host's replacement. A restore or the host's removal may have made it needless."""
+    member = etcd_state(view).member(host.name, host.peer_ip)
+    if host.entry and host.entry.leaving:
+        return REMOVE if member and member.learner else END
+    if member and member.id != host.treatment.member and not member.learner:
+        return END
+    start = host.facts.journal.get(NEW_MEMBER_JOB) if host.facts else None
+    if member and member.learner and start and start.digest == digest(member.id):
+        return PROMOTE if start.state == "done" else START
+    # A restore that is aborted puts the manifests back.
+    if host.facts is None or ETCD_MANIFEST in host.facts.manifests or not host.done(_JOBS[STOP], digest(host.treatment.member)):
+        return STOP
+    if member is None:
+        return ADD
+    return REMOVE if member.id == host.treatment.member else START
+
+
+def _others(view: ClusterView, host: HostView) -> list[HostView]:
+    """Return the other hosts whose members have the quorum, those in service first."""
+    return sorted((view.hosts[name] for name in in_quorum(view) if name != host.name), key=lambda other: not UPKEEP.allows(other))
+
+
+def _action(view: ClusterView, host: HostView, kind: ActionType, why: str) -> Action:
+    """Return the action of this step. Another member changes etcd's list."""
+    if kind is END:
+        return Action(REPLACE_MEMBER, END, why=why, subject=host.name)
+    on, subject = (host, "") if kind in _JOBS else (next(iter(_others(view, host)), host), host.name)
+    watch = tuple(member.name for member in view.joined_control_plane)
+    wait, job = _wait(view, host, kind), _JOBS.get(kind, ETCD_JOB)
+    return Action(REPLACE_MEMBER, kind, on.name, why=why, waiting_for=wait, subject=subject, watch=watch, job=job)
+
+
+def _wait(view: ClusterView, host: HostView, kind: ActionType) -> Wait | None:
+    """Return what this step waits for, or None if it can run."""
+    if kind is not REMOVE and not ours(view, host):
+        return waits.answer(host.name)
+    if not _others(view, host):
+        return waits.ETCD
+    if changing := next((other for other in view.hosts.values() if other.was_control_plane and running_job(other, *ETCD_JOBS)), None):
+        return waits.etcd_change(changing.name)
+    if holder := unreachable_holder(view):
+        return waiting_for_holder(holder)
+    if refusal := reason_not_to_remove(etcd_state(view), host.name):
+        return waits.for_health(f"more healthy etcd members: {refusal}")
+    return reason_not_to_add(etcd_state(view)) if kind is ADD else None
+
+
+def _job(view: ClusterView, host: HostView, kind: ActionType) -> Job:
+    """Return the job of a step on the damaged host. A restore uses the same operations."""
+    if kind is STOP:
+        return Job(_JOBS[STOP], digest(host.treatment.member), StopControlPlane(), 300)
+    oldest = min(_others(view, host), key=running_etcd).facts  # etcd refuses a member that is older than all others
+    assert oldest is not None and oldest.etcd is not None
+    start = StartEtcdMember(etcd_state(view).peer_urls(host.name), oldest.pod_images.get(ETCD_MANIFEST, ""), kept_as="damaged")
+    op = start if kind is START else PrepareRestore(size=oldest.etcd.database.size)
+    return Job(_JOBS[kind], digest(_member_id(view, host)), op, 300)
