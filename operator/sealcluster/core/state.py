@@ -334,7 +334,7 @@ class Treatment(Record):
     cause: str = ""
     """The part that had failed when the latest step began. It quotes no log, because the record has no secrets."""
     member: str = ""
-    """ID of the etcd member that is being replaced."""
+    """ID of the etcd member that is being replaced, or ``removed`` if it went before these records knew of it."""
     asked: bool = False
     """True from a person's request until the host is well, or no step is left."""
 

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable
 from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity, was_drained_for_maintenance
 from sealcluster.core.digest import digest
+from sealcluster.core.facts import ObservedMember
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job, PrepareRestore, StartEtcdMember, StopControlPlane
 from sealcluster.core.paths import ETCD_MANIFEST
@@ -21,13 +22,15 @@ from sealcluster.phases.steps.etcd_lock import add_or_promote, remove_member
 from sealcluster.rules import waits
 from sealcluster.rules.commands import repair_command
 from sealcluster.rules.etcd.damage import damage_of
-from sealcluster.rules.etcd.health import CORRUPT, alarms, answers, in_quorum
+from sealcluster.rules.etcd.health import CORRUPT, alarms, answers, in_quorum, members_without_host
 from sealcluster.rules.etcd.lock import unreachable_holder, waiting_for_holder
-from sealcluster.rules.etcd.restore_checks import remedy_for_damage
+from sealcluster.rules.etcd.restore import STOP_JOB
+from sealcluster.rules.etcd.restore_checks import lost_quorum_problems, remedy_for_damage
 from sealcluster.rules.etcd.snapshots import DAY
 from sealcluster.rules.etcd.versions import running_etcd
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, ours
-from sealcluster.rules.names import NEW_MEMBER_JOB, REPLACE_MEMBER, running_job
+from sealcluster.rules.names import MOVE_HOSTS, NEW_MEMBER_JOB, REPLACE_MEMBER, running_job
+from sealcluster.rules.node_addresses import cannot_stay
 from sealcluster.rules.treatment import may_interrupt
 
 BEGIN = ActionType("begin", "begin to replace its etcd member", Stops.MEMBER, permit=UPKEEP)
@@ -57,6 +60,7 @@ class ReplaceMember(Phase):
         """Plan the next step of the running replacement, else begin one, or report why none begins."""
         running = [view.hosts[name] for name, each in view.state.treatments.items() if each.running == self.name]
         actions = [_action(view, host, _next_step(view, host), "the member's data are damaged") for host in running]
+        actions += [_action(view, host, BEGIN, "it was interrupted") for host in view.joined_control_plane if _is_forgotten(view, host)]
         problems = []
         for host in view.joined_control_plane:
             evidence = damage_of(view, host)
@@ -65,7 +69,7 @@ class ReplaceMember(Phase):
             if refusal := _reason_it_is_unsafe(view, host) or _reason_to_ask(view, host):
                 text = f"{host.name}: {evidence}; the member is not replaced, because {refusal[0]}"
                 problems.append(Problem(Reason.ETCD_CORRUPT, text, host.name, self.name, refusal[1], cluster=True))
-            elif not running:
+            elif not actions:
                 actions.append(_action(view, host, BEGIN, evidence))
                 text = f"{host.name}: {evidence}"
                 problems.append(Problem(Reason.ETCD_CORRUPT, text, host.name, self.name, "the member is replaced", terminal=False))
@@ -77,14 +81,15 @@ class ReplaceMember(Phase):
         if action.type is END:
             await context.executor.update_state(lambda state: state.with_treatment(host.name, running="", member=""))
         elif action.type is REMOVE:
-            await remove_member(context, view, host, on=action.host)
+            await remove_member(context, view, host, on=action.host, known=_left_by_move(view, host))
         elif action.type in (ADD, PROMOTE):
             await add_or_promote(context, view, action, host.treatment.member, Reason.ETCD_UNHEALTHY)
         else:
             await context.executor.run(host.name, _job(view, host, action.type), reason=Reason.ETCD_UNHEALTHY)
         if action.type is BEGIN:  # its job has only checked the host
             steps = {**host.treatment.steps, self.name: view.now}
-            begun = {"steps": steps, "running": self.name, "cause": "etcd", "member": _member_id(view, host)}
+            old = next((voter.id for voter in etcd_state(view).voters if voter.name == host.name), "removed")
+            begun = {"steps": steps, "running": self.name, "cause": "etcd", "member": old}
             await context.executor.update_state(lambda state: state.with_treatment(host.name, **begun))
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
@@ -97,6 +102,8 @@ def _reason_it_is_unsafe(view: ClusterView, host: HostView) -> tuple[str, str] |
     members = [other for other in view.hosts.values() if other.entry and other.was_control_plane]
     etcd = etcd_state(view)
     others = {each.name for each in etcd.voters or members} - {host.name}
+    if lost := lost_quorum_problems(view):
+        return lost[0].message, lost[0].remedy
     if view.adopted:
         return "the cluster is only adopted", remedy_for_damage(view)
     if etcd.voters and not _member_id(view, host):
@@ -130,6 +137,21 @@ def _member_id(view: ClusterView, host: HostView) -> str:
     return member.id if member else ""
 
 
+def _left_by_move(view: ClusterView, host: HostView) -> ObservedMember | None:
+    """Return the learner that was added at a moving host's former address, and has never started."""
+    unstarted = (member for member in members_without_host(view) if member.learner and not member.name)
+    return next(unstarted, None) if Activity.MOVE in host.activities else None
+
+
+def _is_forgotten(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host's journal has an unfinished replacement that is newer than the records."""
+    if host.treatment.running or host.leaving or host.facts is None or not host.facts.after(_JOBS[STOP], STOP_JOB):
+        return False
+    member = etcd_state(view).member(host.name, host.peer_ip)
+    has_started = host.done(NEW_MEMBER_JOB) and host.facts.after(NEW_MEMBER_JOB, _JOBS[STOP])
+    return bool(member and member.learner) or not (has_started or ETCD_MANIFEST in host.facts.manifests)
+
+
 def _next_step(view: ClusterView, host: HostView) -> ActionType:
     """Return the next step of the host's replacement. A restore or the host's removal may have made it needless."""
     member = etcd_state(view).member(host.name, host.peer_ip)
@@ -144,7 +166,7 @@ def _next_step(view: ClusterView, host: HostView) -> ActionType:
     if host.facts is None or ETCD_MANIFEST in host.facts.manifests or not host.done(_JOBS[STOP], digest(host.treatment.member)):
         return STOP
     if member is None:
-        return ADD
+        return REMOVE if _left_by_move(view, host) else ADD
     return REMOVE if member.id == host.treatment.member else START
 
 
@@ -167,6 +189,8 @@ def _wait(view: ClusterView, host: HostView, kind: ActionType) -> Wait | None:
     """Return what this step waits for, or None if it can run."""
     if kind is not REMOVE and not ours(view, host):
         return waits.answer(host.name)
+    if cannot_stay(view, host) and not host.leaving:
+        return waits.for_step(f"{host.name} to move to its new address", MOVE_HOSTS, host.name, "move")
     if not _others(view, host):
         return waits.ETCD
     if changing := next((other for other in view.hosts.values() if other.was_control_plane and running_job(other, *ETCD_JOBS)), None):

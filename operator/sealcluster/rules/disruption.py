@@ -142,7 +142,7 @@ def reason_not_to_disrupt(
     if not host.was_control_plane or not view.initialized or stops not in _CHECKS:
         return None
     has_pods_aside = host.treatment.member and host.facts is not None and ETCD_MANIFEST not in host.facts.manifests
-    if has_pods_aside and stops not in (Stops.MEMBER, Stops.POWER):
+    if has_pods_aside and stops not in (Stops.MEMBER, Stops.POWER) and Activity.MOVE not in host.activities:  # a move knows them
         return waits.for_step(f"the new etcd member on {host.name}", REPLACE_MEMBER)
     checks = _CHECKS[stops]
     if begins:

@@ -202,7 +202,7 @@ async def etcd_member(run: Execution, op: EtcdMember) -> None:
                 kube.etcd.update(member, op.url)
             elif op.action == "add":
                 other = run.model.network.at(op.member_id.removeprefix("https://").rpartition(":")[0])
-                assert other is not None
+                other = other or next(m for m in run.model.machines.values() if m.peer_url == op.member_id)  # it has just lost the address
                 kube.etcd.add("", op.member_id, other.name, learner=True)
             elif op.action == "promote" and member is None:
                 kube.etcd.promote(op.member_id)

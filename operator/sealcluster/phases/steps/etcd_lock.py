@@ -10,6 +10,7 @@ from dataclasses import replace
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import JobFailed, TransientError
+from sealcluster.core.facts import ObservedMember
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import EtcdMember, Job
 from sealcluster.core.plan import Action
@@ -42,9 +43,9 @@ async def _unlock(context: Context, host: str) -> None:
     await context.executor.update_state(unlocked)
 
 
-async def remove_member(context: Context, view: ClusterView, host: HostView, *, on: str) -> None:
-    """Remove the etcd member of `host`, by a job on another control-plane host."""
-    member = member_of(view, host)
+async def remove_member(context: Context, view: ClusterView, host: HostView, *, on: str, known: ObservedMember | None = None) -> None:
+    """Remove the etcd member of `host`, by a job on another control-plane host. `known`: that member, if it has another address."""
+    member = known or member_of(view, host)
     if member is None or member is UNKNOWN:  # the next plan waits for etcd
         return
     job = Job(ETCD_JOB, digest("remove", member.id), EtcdMember("remove", member.id), timeout=120)

@@ -218,10 +218,11 @@ def lost_quorum_problems(view: ClusterView, patience: float = LOST_AFTER) -> tup
     lost = _lost_hosts(view, patience)
     if view.cluster.reachable or not lost:
         return ()
-    # The member of a host that leaves may be removed already.
+    # The member of a host that leaves may be removed already, and a damaged one does not come back either.
     leaving = [host for host in control_plane if host.leaving and host not in lost]
     removed = [host for host in leaving if host.etcd_down_for >= LOST_AFTER]
-    if 2 * (len(lost) + len(removed)) < total:
+    damaged = [host for host in control_plane if host.treatment.member or damage_of(view, host)]
+    if 2 * len({host.name for host in (*lost, *removed, *damaged)}) < total:
         return ()
     names = ", ".join(host.name for host in lost)
     text = f"etcd has lost its quorum: {len(lost)} of {total} control-plane hosts do not answer ({names})"
@@ -334,7 +335,7 @@ def _best_survivor(view: ClusterView) -> HostView | None:
 
     reachable = (host for host in members(view) if host.facts is not None and not out_of_reach(host))
     candidates = (host for host in reachable if not host.leaving and host.name not in foreign_members(view))
-    return max((host for host in candidates if not damage_of(view, host)), key=rank, default=None)
+    return max((host for host in candidates if not damage_of(view, host) and not host.treatment.member), key=rank, default=None)
 
 
 def _runs_etcd(host: HostView) -> bool:
