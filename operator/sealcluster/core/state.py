@@ -333,6 +333,8 @@ class Treatment(Record):
     """The boot that this step ends; empty if it does not reboot."""
     cause: str = ""
     """The part that had failed when the latest step began; empty once the host is well. It quotes no log, which might have secrets."""
+    member: str = ""
+    """ID of the etcd member that is being replaced, or ``removed`` if it went before these records knew of it."""
     asked: bool = False
     """True from a person's request until the host is well, or no step is left."""
 

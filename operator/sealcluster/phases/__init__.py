@@ -43,6 +43,7 @@ from sealcluster.phases.remove_hosts import RemoveHosts
 from sealcluster.phases.repair_hosts import RepairHosts
 from sealcluster.phases.replace_authorities import ReplaceAuthorities
 from sealcluster.phases.replace_encryption_key import ReplaceEncryptionKey
+from sealcluster.phases.replace_member import ReplaceMember
 from sealcluster.phases.rollout import Rollout
 from sealcluster.phases.spread_dns import SpreadDns
 from sealcluster.phases.teardown import Teardown
@@ -71,6 +72,7 @@ PHASES: tuple[Phase, ...] = (
     DriftRepair(),
     RepairHosts(),
     EtcdSpace(),
+    ReplaceMember(),
     CheckBmcs(),
     PowerControl(),
     RemoveHosts(),

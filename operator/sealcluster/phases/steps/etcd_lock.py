@@ -10,8 +10,11 @@ from dataclasses import replace
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import JobFailed, TransientError
+from sealcluster.core.facts import ObservedMember
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import EtcdMember, Job
+from sealcluster.core.plan import Action
+from sealcluster.core.quorum import etcd_state
 from sealcluster.core.state import StateRecord
 from sealcluster.core.unknown import UNKNOWN
 from sealcluster.core.view import ClusterView
@@ -40,14 +43,23 @@ async def _unlock(context: Context, host: str) -> None:
     await context.executor.update_state(unlocked)
 
 
-async def remove_member(context: Context, view: ClusterView, host: HostView, *, on: str) -> None:
-    """Remove the etcd member of `host`, by a job on another control-plane host."""
-    member = member_of(view, host)
+async def remove_member(context: Context, view: ClusterView, host: HostView, *, on: str, known: ObservedMember | None = None) -> None:
+    """Remove the etcd member of `host`, by a job on another control-plane host. `known`: that member, if it has another address."""
+    member = known or member_of(view, host)
     if member is None or member is UNKNOWN:  # the next plan waits for etcd
         return
     job = Job(ETCD_JOB, digest("remove", member.id), EtcdMember("remove", member.id), timeout=120)
     async with etcd_lock(context, on):
         await context.executor.run(on, job, reason=Reason.ETCD_UNHEALTHY)
+
+
+async def add_or_promote(context: Context, view: ClusterView, action: Action, occasion: str, reason: Reason) -> None:
+    """Add the action's subject to etcd as a learner, or promote it if it is one already. `occasion` enters the job's digest."""
+    host = view.hosts[action.subject]
+    member = etcd_state(view).member(host.name, host.peer_ip)
+    op = EtcdMember("add", f"https://{host.peer_ip}:2380") if member is None else EtcdMember("promote", member.id)
+    async with etcd_lock(context, action.host):
+        await context.executor.run(action.host, Job(ETCD_JOB, digest(op.action, op.member_id, occasion), op, 180), reason=reason)
 
 
 async def ensure_no_etcd_job(context: Context, host: HostView) -> None:
