@@ -1,4 +1,4 @@
-"""Watches for false alarms about the pod network."""
+"""Watches for false alarms about the pod network and the hosts."""
 
 import json
 import threading
@@ -19,7 +19,7 @@ def is_ready_without_alarm(here: Managed, name: str = "ha") -> bool:
 
 @contextmanager
 def network_conditions(kubeconfig: Path) -> Iterator[list[dict[str, str]]]:
-    """Reads NetworkHealthy of a self-managed cluster every few seconds, whenever it can be read, and yields the growing list."""
+    """Reads the conditions of a self-managed cluster every few seconds, whenever they can be read, and yields the growing list."""
     seen: list[dict[str, str]] = []
     ended = threading.Event()
 
@@ -27,7 +27,7 @@ def network_conditions(kubeconfig: Path) -> Iterator[list[dict[str, str]]]:
         while not ended.wait(5):
             text = Cluster(kubeconfig).kubectl("get", "sealclusters", "-A", "-o", "json", "--request-timeout=5s", check=False)
             for item in json.loads(text or "{}").get("items", ()):
-                seen.extend(each for each in item.get("status", {}).get("conditions", ()) if each["type"] == "NetworkHealthy")
+                seen.extend(item.get("status", {}).get("conditions", ()))
 
     reader = threading.Thread(target=read)
     reader.start()

@@ -20,6 +20,7 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.kubelet_certificates import trusted_ca
 from sealcluster.rules import treatment, waits
 from sealcluster.rules.diagnosis import diagnoses, own_symptoms
+from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.kubeadm_inputs import patches
 from sealcluster.rules.requests import requested
 from sealcluster.rules.treatment import BOOTED, REBOOT, REBUILD, RECORDING, REPAIRABLE, RESTART, job_of
@@ -65,7 +66,7 @@ class RepairHosts(Phase):
         """Return the action that closes the treatment of a host without a diagnosis, unless its health is unknown."""
         if host.set_aside:
             return Action(self.name, END, host.name, why="it is in maintenance")
-        if host.facts is None or host.symptoms:
+        if host.facts is None or host.symptoms or damage_of(view, host):
             return None
         is_proven = host.steady_for >= RECOVERED and host.facts_age < RECOVERED
         wait = None if is_proven else waits.for_time(f"more tests of {host.name}", host.name)

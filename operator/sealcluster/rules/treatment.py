@@ -62,7 +62,8 @@ def next_step(view: ClusterView, host: HostView, symptom: Symptom, sick: list[st
     if symptom.part not in REPAIRABLE or host.facts.units.get(symptom.subject) == "inactive" or host.node_missing:
         return None
     last = host.facts.jobs.get(job_of(RESTART.name)) or host.facts.journal.get(job_of(RESTART.name))
-    has_had_restart = host.treatment.cause and last is not None and last.digest == restart_digest(host.treatment.steps)
+    is_on_ladder = host.treatment.cause not in ("", "etcd")
+    has_had_restart = is_on_ladder and last is not None and last.digest == restart_digest(host.treatment.steps)
     if not has_had_restart or _age(view, host, RESTART.name) >= BETWEEN_FUTILE_RESTARTS:
         return _restart(view, host, symptom, sick)
     is_recovering = any(_age(view, host, step) - host.facts_age < seconds for step, seconds in PATIENCE.items())

@@ -31,6 +31,7 @@ from sealcluster.core.upgrade_path import minor
 
 pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(7200)]
 
+ALARMS = ("NetworkUnhealthy", "HostUnhealthy", "HostNeedsRepair")
 HANDED_OVER = "default is ready and manages itself"
 VOLUMES = "/opt/local-path-provisioner"
 MAX_PODS = dict(zip(WORKERS, (60, 80), strict=True))
@@ -356,4 +357,4 @@ def test_no_stage_has_raised_an_alarm_about_the_network_or_a_host(life, network_
         need_cluster(life)
         wait_for("a reading of the status", lambda: network_history, 60)
     print(f"{len(network_history)} readings")  # noqa: T201 - for people
-    assert {(each["lastTransitionTime"], each["message"]) for each in network_history if each["reason"] == "NetworkUnhealthy"} == set()
+    assert {(each["lastTransitionTime"], each["message"]) for each in network_history if each["reason"] in ALARMS} == set()
