@@ -8,8 +8,9 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
+from gen_crds import crd, default_note
+
 from sealcluster.api import cluster
-from sealcluster.api.crd import crd, default_note
 from sealcluster.api.scalars import DURATION_PATTERN
 
 TARGET = Path(__file__).resolve().parent.parent / "docs" / "api.md"

@@ -1,4 +1,4 @@
-"""API of SealCluster: models of the resource, conditions and reasons, validation, and the generated CRD.
+"""API of SealCluster: models of the resource, conditions and reasons, validation, and the schema of the CRD.
 
 Depends only on pydantic and the standard library. `exports` lists the names. Building the models takes longer than some commands do, so
 they are loaded when the first of them is asked for.

@@ -8,10 +8,10 @@ from types import ModuleType
 from xml.etree import ElementTree
 
 import pytest
+from gen_crds import crd
 
 from labkit.manifests import ROOT
 from sealcluster.api.conditions import Reason
-from sealcluster.api.crd import crd
 
 PAGES = {"gen_api": "api.md", "gen_reasons": "reasons.md"}
 

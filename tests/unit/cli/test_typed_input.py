@@ -9,9 +9,9 @@ import asyncssh
 import pytest
 import typer.testing
 import yaml
+from gen_crds import crd
 
 from sealcluster.api import InvalidSealCluster, duration
-from sealcluster.api.crd import crd
 from sealcluster.cli.input.credentials import from_options
 from sealcluster.cli.input.manifests import read_manifests
 from sealcluster.cli.options import LoginOptions

@@ -19,7 +19,8 @@ SETTINGS = ("spec.kubeadm.cluster", "spec.kubeadm.kubelet", "spec.kubeadm.kubePr
 """Fields that the cluster keeps in its own configuration. A change is rolled out to every host, so `made_from` records their values too."""
 _UNSET = "nothing"
 """Value of an optional field that is not set. It is not recorded."""
-_OPTIONAL = ("spec.network.podSubnetIPv6", "spec.network.serviceSubnetIPv6")
+OPTIONAL = ("spec.network.podSubnetIPv6", "spec.network.serviceSubnetIPv6")
+"""Immutable fields that a spec may lack."""
 _ADOPT = "spec.adopt"
 """Only adopted clusters have this path on record."""
 CONVERTED = {_ADOPT: "converted"}
@@ -62,7 +63,7 @@ def validate_change(made: Mapping[str, str], spec: SealClusterSpec) -> list[Fiel
 
     A field that `made` lacks was not immutable in the release that recorded it, so it may have any value, unless it is optional.
     """
-    made = {**dict.fromkeys(_OPTIONAL, _UNSET), **with_tunable_etcd(made, spec)} if made else made
+    made = {**dict.fromkeys(OPTIONAL, _UNSET), **with_tunable_etcd(made, spec)} if made else made
     fields = [
         FieldError(path, f"cannot be changed from {made[path]} to {value}: {why}", Reason.IMMUTABLE_FIELD)
         for path, value, why in _marked(spec, "spec")
@@ -93,28 +94,6 @@ def _adoption_errors(made: Mapping[str, str], spec: SealClusterSpec) -> Iterator
     for path, value in settings(spec).items():
         if made.get(path, value) != value:
             yield FieldError(path, "can change only together with spec.images: restore the previous value", Reason.IMMUTABLE_FIELD)
-
-
-def immutability_rules(model: type[ApiModel], path: str = "spec") -> list[dict[str, str]]:
-    """Returns a CEL rule for each field marked `Immutable`. They are rules of the whole object, because they depend on its status.
-
-    They hold once the cluster is initialised. Before that, only the state record tells whether a host was touched.
-    """
-    rules: list[dict[str, str]] = []
-    for info in model.model_fields.values():
-        field = f"{path}.{info.alias}"
-        for mark in info.metadata:
-            if isinstance(mark, Immutable):
-                same = f"self.{field} == oldSelf.{field}"
-                if field in _OPTIONAL:
-                    same = f"(has(self.{field}) ? has(oldSelf.{field}) && {same} : !has(oldSelf.{field}))"
-                rule = f"!has(oldSelf.status.initialized) || !oldSelf.status.initialized || {same}"
-                rules.append(
-                    {"rule": rule, "message": f"cannot be changed: {mark.why}; restore the previous value", "fieldPath": f".{field}"}
-                )
-        if isinstance(info.annotation, type) and issubclass(info.annotation, ApiModel):
-            rules += immutability_rules(info.annotation, field)
-    return rules
 
 
 def _marked(model: ApiModel, path: str) -> Iterator[_Field]:
