@@ -141,7 +141,7 @@ class Connections:
 
     def shell(self, target: HostTarget) -> Shell:
         """Returns a host on which to run commands."""
-        return self._adapters.hosts.ssh_host(target)
+        return self._adapters.hosts.host(target)
 
     async def tunnel(self, target: HostTarget, address: str, port: int) -> socket.socket:
         """Returns a connection from the host to this address. Raises ConnectionRefusedError if nothing answers there, and SealError."""

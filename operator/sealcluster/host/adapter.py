@@ -4,24 +4,22 @@ from __future__ import annotations
 
 import socket
 import time
-from collections.abc import AsyncIterator, Callable, Sequence
-from contextlib import AbstractAsyncContextManager
-from pathlib import Path
-from weakref import WeakValueDictionary
+from collections.abc import Callable
 
 from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
-from sealcluster.core.ops import File, Job, JobResult
-from sealcluster.core.ports import Bastion, Database, FactsQuery, Fence, HostPort, HostTarget, OnStored
+from sealcluster.core.ops import Job, JobResult
+from sealcluster.core.ports import Bastion, FactsQuery, Fence, HostTarget
 from sealcluster.core.redact import decode_log
-from sealcluster.host import packages, transfer
+from sealcluster.host import packages
 from sealcluster.host.facts import facts_script, parse_facts
 from sealcluster.host.inspection import inspection_script, parse_inspection
 from sealcluster.host.jobs import JobAttempt, JobRunner, JobTimeouts
 from sealcluster.host.scripts import Layout, nonce
-from sealcluster.host.uplink import FAR_UPLOADS, NEAR_UPLOADS, Uplink
+from sealcluster.host.transfer import Transfers
+from sealcluster.host.uplink import FAR_UPLOADS, NEAR_UPLOADS
 from sealcluster.ssh.channel import Clock
 from sealcluster.ssh.connection import Connection
 from sealcluster.ssh.pool import Pool
@@ -35,17 +33,14 @@ An operator of 2,000 hosts must not keep larger answers in memory."""
 COMMAND = 'text=$(cat) && eval "$text" 2>&1 </dev/null'
 """Reads the command text from standard input, then runs it with an empty standard input."""
 
-_UPLINKS: WeakValueDictionary[Connection, Uplink] = WeakValueDictionary()
-"""Ports of the same connection share its uplink. It goes with the last port that has sent something."""
 
-
-class SshHost:
+class SshHost(Transfers):
     """One host over SSH, see `core.ports.HostPort`. `name` is the host's name in error messages."""
 
     def __init__(self, name: str, connection: Connection, layout: Layout, timeouts: JobTimeouts) -> None:
-        self._name, self._connection, self._layout = name, connection, layout
+        super().__init__(connection, layout)
+        self._name = name
         self._jobs = JobRunner(connection, layout, timeouts)
-        self._uplink: Uplink | None = None
 
     def __repr__(self) -> str:
         return f"SshHost({self._name} at {self._connection.where})"
@@ -122,35 +117,6 @@ class SshHost:
         """Install packages on a host that belongs to no cluster."""
         return await packages.install(self._connection, self._layout, installation)
 
-    async def announce(self, fence: Fence) -> None:
-        """Show a host of this cluster a generation of the records."""
-        await transfer.announce(self._connection, self._layout, fence)
-
-    async def read_files(self, paths: Sequence[str], cluster_id: str) -> dict[str, str]:
-        """Read small files from a host of this cluster."""
-        return await transfer.read_files(self._connection, self._layout, paths, cluster_id)
-
-    async def render(self, parts: Sequence[bytes], files: Sequence[File], command: str, cluster_id: str) -> JobResult:
-        """Run Helm or Kustomize in a temporary copy of an image on a host of this cluster."""
-        return await transfer.render(self._connection, self._layout, parts, [*files, File(".command", command.encode())], cluster_id)
-
-    async def send(self, digest: str, source: Path, cluster_id: str, on_stored: OnStored = lambda _count: None) -> int:
-        """Upload one content part to the store of a host of this cluster. Returns the number of bytes that the host lacked."""
-        self._uplink = _UPLINKS.setdefault(self._connection, Uplink())
-        return await transfer.send(self._connection, self._layout, self._uplink, digest, source, cluster_id, on_stored)
-
-    async def missing(self, digests: Sequence[str], tree: str = "") -> frozenset[str]:
-        """Digests of the given ones that are missing on the host."""
-        return await transfer.missing(self._connection, self._layout, digests, tree)
-
-    def read_content(self, digest: str, tree: str, cluster_id: str) -> AbstractAsyncContextManager[AsyncIterator[bytes] | None]:
-        """Read a part or a registry blob from a host of this cluster."""
-        return transfer.read_content(self._connection, self._layout, digest, tree, cluster_id)
-
-    def read_snapshot(self, number: int, cluster_id: str) -> AbstractAsyncContextManager[Database]:
-        """Read a snapshot of etcd from a host of this cluster."""
-        return transfer.read_snapshot(self._connection, self._layout, number, cluster_id)
-
 
 class SshHosts:
     """All hosts over SSH. Connections open at first use, are shared, and close when idle. `clock` returns seconds since the epoch."""
@@ -167,12 +133,8 @@ class SshHosts:
         self._timeouts = timeouts or JobTimeouts()
         self._pool = Pool(settings, clock=clock, path=self._layout.path)
 
-    def host(self, target: HostTarget) -> HostPort:
-        """The host port; connects at first use."""
-        return self.ssh_host(target)
-
-    def ssh_host(self, target: HostTarget) -> SshHost:
-        """The same host with the features that only the CLI uses, such as user commands."""
+    def host(self, target: HostTarget) -> SshHost:
+        """The host port; connects at first use. It also has the features that only the CLI uses, such as user commands."""
         return SshHost(target.name, self._pool.connection(target), self._layout, self._timeouts)
 
     async def tunnel(self, target: HostTarget | Bastion, address: str, port: int) -> socket.socket:

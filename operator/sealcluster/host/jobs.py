@@ -63,6 +63,11 @@ class JobAttempt:
             if not WORD.fullmatch(value):
                 raise ValueError(f"starting a job on host {self.host}: {field} {value!r} is not a single plain word")
 
+    def failure(self, cause: str, reason: Reason | None = None, remedy: str = "") -> TransientError:
+        """Return the error for something that has kept this attempt from a result."""
+        step = self.job.step
+        return TransientError(f"running {step} on host {self.host}: {cause}", reason=reason, host=self.host, step=step, remedy=remedy)
+
     def values(self, layout: Layout) -> dict[str, Value]:
         """Variables of the script that starts and follows the job."""
         return {
@@ -150,11 +155,7 @@ class JobRunner:
         try:
             result = self._result(attempt, answer)
         except (ValueError, KeyError, IndexError) as error:  # a host can send anything
-            raise TransientError(
-                f"running {attempt.job.step} on host {attempt.host}: unexpected output of the script: {type(error).__name__}",
-                host=attempt.host,
-                step=attempt.job.step,
-            ) from error
+            raise attempt.failure(f"unexpected output of the script: {type(error).__name__}") from error
         return result if result is None or 0 <= result.seconds < math.inf else replace(result, seconds=0.0)
 
     def _result(self, attempt: JobAttempt, answer: dict[str, bytes]) -> JobResult | None:
@@ -184,18 +185,14 @@ class JobRunner:
                 case "managed":
                     raise managed_by_another(f"running {step}", host, " ".join(words))
                 case "interrupted":
-                    raise TransientError(
-                        f"running {step} on host {host}: attempt {attempt.number} was interrupted",
-                        host=host,
-                        step=step,
-                    )
+                    raise attempt.failure(f"attempt {attempt.number} was interrupted")
                 case "busy":
-                    raise TransientError(f"running {step} on host {host}: another job is starting there", host=host, step=step)
+                    raise attempt.failure("another job is starting there")
                 case "refused":
-                    raise storage_error(host, step, " ".join(words), self._connection.redact)
+                    raise _storage_error(attempt, " ".join(words), self._connection.redact)
                 case _:
                     continue
-        raise TransientError(f"running {step} on host {host}: the answer does not mention the job", host=host, step=step)
+        raise attempt.failure("the answer does not mention the job")
 
 
 def masked(result: JobResult, redact: Redactor) -> JobResult:
@@ -209,13 +206,8 @@ def _masked(redact: Redactor, log: str) -> str:
     return redact(log) if rest == log else CUT + redact(rest, cut=True)
 
 
-def storage_error(host: str, step: str, output: str, redact: Redactor) -> TransientError:
+def _storage_error(attempt: JobAttempt, output: str, redact: Redactor) -> TransientError:
     """The host could not store the job's files."""
-    full = "No space left" in output or "100%" in output or "Disk quota" in output
-    return TransientError(
-        f"running {step} on host {host}: {redact(output)}",
-        reason=Reason.DISK_FULL if full else None,
-        host=host,
-        step=step,
-        remedy="free disk space below /var/lib on the host" if full else "make /var/lib/sealcluster on the host writable",
-    )
+    if "No space left" in output or "100%" in output or "Disk quota" in output:
+        return attempt.failure(redact(output), Reason.DISK_FULL, "free disk space below /var/lib on the host")
+    return attempt.failure(redact(output), remedy="make /var/lib/sealcluster on the host writable")

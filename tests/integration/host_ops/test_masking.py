@@ -20,7 +20,7 @@ async def login(m1, tmp_path):
 
     def port(password):
         server.passwords["root"] = password
-        return hosts.ssh_host(HostTarget("m1", "127.0.0.1", server.port, Credentials(password=password), HostKeyPolicy(True)))
+        return hosts.host(HostTarget("m1", "127.0.0.1", server.port, Credentials(password=password), HostKeyPolicy(True)))
 
     yield port
     await hosts.close()

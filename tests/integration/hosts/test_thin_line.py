@@ -58,7 +58,7 @@ async def test_a_thin_line_carries_a_part_compressed(m1, tmp_path):
 
 
 async def test_a_fast_link_carries_a_part_as_it_is(m1, tmp_path, monkeypatch):
-    monkeypatch.setattr("sealcluster.host.adapter.Uplink", lambda: Uplink(lambda: 0.0))  # it stays fast on a busy computer
+    monkeypatch.setattr("sealcluster.host.transfer.Uplink", lambda: Uplink(lambda: 0.0))  # it stays fast on a busy computer
     digest, file = part(tmp_path, 24)
     async with line_to(m1.sshd.port) as line:
         await through(m1, line).send(digest, file, OURS.cluster_id)

@@ -4,7 +4,7 @@ import asyncio
 import json
 import math
 import re
-from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from hypothesis import given
@@ -21,7 +21,6 @@ from sealcluster.host.etcd import parse_etcd
 from sealcluster.host.facts import parse_facts
 from sealcluster.host.jobs import JobAttempt, JobRunner, JobTimeouts
 from sealcluster.host.scripts import Layout
-from sealcluster.host.uplink import Uplink
 from sealcluster.ssh.connection import Output
 from unit.properties.strategies import as_json, deep, junk, mutated, quick
 
@@ -285,9 +284,10 @@ def test_a_machine_may_answer_anything_while_a_part_is_sent(tmp_path_factory, li
         async def __aexit__(self, *_):
             return None
 
-    connection = SimpleNamespace(name="m1", stderr_of=lambda *_: "", open=lambda *_, **__: Opened(), require_started=lambda *_: None)
+    connection = Mock(stderr_of=lambda *_: "", open=lambda *_, **__: Opened(), require_started=lambda *_: None, spec=[])
+    connection.name = "m1"
     try:
-        sent = asyncio.run(transfer.send(connection, Layout(), Uplink(), "0" * 64, source, "c0ffee", told.append))
+        sent = asyncio.run(transfer.Transfers(connection, Layout()).send("0" * 64, source, "c0ffee", told.append))
     except SealError as error:
         assert error.host == "m1"
     else:
@@ -300,7 +300,7 @@ def test_a_machine_may_answer_anything_while_a_part_is_sent(tmp_path_factory, li
 @given(junk)
 def test_a_machine_lacks_only_what_it_was_asked_for(answer):
     asked = ["0" * 64, "1" * 64]
-    found = asyncio.run(transfer.missing(Line(answer + b"\n" + b"0" * 64), Layout(), asked, ""))
+    found = asyncio.run(transfer.Transfers(Line(answer + b"\n" + b"0" * 64), Layout()).missing(asked, ""))
     assert found <= frozenset(asked)
 
 
