@@ -99,9 +99,9 @@ class Engine:
         self._reference_watch = ReferenceWatch(self._observer.ports.management, ports.clock, self._observer.config_texts)
         self._failure_log = FailureLog(ports.management, ports.clock)
         self._results = ActionResults(self._observer, self._failure_log)
-        sources = ImageSources(self._observer, self._reference_watch)
-        self._resolver = ImageResolver(self._observer, sources)
-        self._executor = Executor(self._observer, self._state_store, ports.management, sources.content, ports.backups)
+        self._sources = ImageSources(self._observer, self._reference_watch)
+        self._resolver = ImageResolver(self._observer, self._sources)
+        self._executor = Executor(self._observer, self._state_store, ports.management, self._sources.content, ports.backups)
         self._scheduler = Scheduler(self._observer, self._executor, self._planner, self._results, self._resolver.resolve)
         self._pace = pace or Pace()
         self._background = BackgroundObserver(self._observer)
@@ -166,7 +166,7 @@ class Engine:
             await self._observe_with_images(progress)
             supplied = await supply(self._executor, self._observer.view({}), self._resolver.wanted, progress)
         finally:
-            await self._resolver.free_content()
+            await self._sources.release()
         return supplied, [failure.problem for failure in self._observer.failures.values()]
 
     async def _observe_with_images(self, progress: Progress | None = None) -> None:
@@ -218,7 +218,7 @@ class Engine:
             await asyncio.gather(*background, return_exceptions=True)
             await self._scheduler.stop()
             await self._background.stop()
-            await self._resolver.free_content()
+            await self._sources.release()
             if self._scheduler.fenced is None:
                 await self._failure_log.flush()
 

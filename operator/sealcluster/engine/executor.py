@@ -284,9 +284,6 @@ class Executor:
     async def save_kubeconfig(self, text: str) -> None:
         await self._management.save_kubeconfig(text)
 
-    async def forget_host(self, host: str) -> None:
-        await self._state_store.update(lambda state: state.without_host(host))
-
     # --- the S3 store ----------------------------------------------------------------------------------------------
     async def save_backup(self, host: str, snapshot: Snapshot, records: Records) -> None:
         observer = self._observer

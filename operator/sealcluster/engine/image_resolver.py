@@ -219,10 +219,6 @@ class ImageResolver:
         scan = scan_with_values(self._observer.view({}), entry, rootfs.version if rootfs else "")
         return replace(request, origin=replace(request.origin, scan=scan))
 
-    async def free_content(self) -> None:
-        """Free the images' content in the store. Call it when the engine ends."""
-        await self._sources.release()
-
     def forget_outdated(self) -> None:
         """Forget all images if a reference in the spec has changed, or a stage of an upgrade has ended."""
         refs = self._observer.image_refs

@@ -56,7 +56,8 @@ class StateStore:
         self._unlocked = asyncio.Event()
         """Set, and replaced by a new event, each time the lock is unlocked."""
         self._changes: list[_Change] = []
-        self._read_only = False
+        self.read_only = False
+        """True after `peek`: nothing may be recorded."""
 
     @property
     def state(self) -> StateRecord:
@@ -82,7 +83,7 @@ class StateStore:
             record, version = await self._management.load_state()
             if record is None:
                 record = StateRecord(cluster_id=new_id())
-            mine = change(_with_holder(record, record.fence + 1, self._holder))
+            mine = change(replace(record, fence=record.fence + 1, holder=self._holder))
             self._version = await self._management.save_state(mine, version)
             self._state = mine
             return mine
@@ -92,13 +93,8 @@ class StateStore:
         async with self._locked():
             record, _ = await self._management.load_state()
             self._state = record or StateRecord(cluster_id="")
-            self._read_only = True
+            self.read_only = True
             return self._state
-
-    @property
-    def read_only(self) -> bool:
-        """True after `peek`: nothing may be recorded."""
-        return self._read_only
 
     async def update(self, change: Callable[[StateRecord], StateRecord]) -> StateRecord:
         """Apply a change by compare-and-swap, and return the new record. Raises Fenced if it is no longer ours.
@@ -192,15 +188,9 @@ class StateStore:
 
     async def raise_fence(self, above: int) -> None:
         """Raise our fencing number above one that a host has seen, and mark the record as restored from a backup."""
-        if self._read_only:
+        if self.read_only:
             return
-        holder = self._holder
-
-        def raised(record: StateRecord) -> StateRecord:
-            fence = max(record.fence, above) + 1
-            return replace(_with_holder(record, fence, holder), from_backup=True)
-
-        await self.update(raised)
+        await self.update(lambda record: replace(record, fence=max(record.fence, above) + 1, holder=self._holder, from_backup=True))
 
     async def outdate_backups(self) -> None:
         """Raise our fencing number by a wide step before the cluster's keys change.
@@ -208,12 +198,7 @@ class StateStore:
         Hosts then show a higher one than operators with an earlier record take, also if these restart before they
         reach a host.
         """
-        holder = self._holder
-        await self.update(lambda record: _with_holder(record, record.fence + TAKEOVERS, holder))
-
-
-def _with_holder(record: StateRecord, fence: int, holder: str) -> StateRecord:
-    return replace(record, fence=fence, holder=holder)
+        await self.update(lambda record: replace(record, fence=record.fence + TAKEOVERS, holder=self._holder))
 
 
 def with_accepted(record: StateRecord, spec: SealClusterSpec) -> StateRecord:

@@ -65,9 +65,6 @@ class Executor(Protocol):
     async def save_kubeconfig(self, text: str) -> None:
         """Publish the admin kubeconfig."""
 
-    async def forget_host(self, host: str) -> None:
-        """Delete a removed host from the state record."""
-
     async def save_backup(self, host: str, snapshot: Snapshot, records: Records) -> None:
         """Encrypt this snapshot of the host and the records, and store them in the cluster's S3 store."""
 

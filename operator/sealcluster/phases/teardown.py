@@ -99,4 +99,4 @@ class Teardown(Phase):
         if action.type is CLEAN:
             await clean(context, view, host)
         else:
-            await context.executor.forget_host(host.name)
+            await context.executor.update_state(lambda state: state.without_host(host.name))

@@ -57,13 +57,10 @@ def wait_for_cluster(view: ClusterView, image: ImageInfo) -> Wait | None:
         return waits.for_step(f"Kubernetes {view.destination}", "rollout")
     if joins := _wait_for_joins(view, image, view.leader):
         return joins
-    filled_registry = waits.for_step("the registry to hold the images", "distribute-registry")
     registry = view.registry
-    if registry is None:
-        return filled_registry
-    if not tree_ready(view, registry) and not view.failing(registry):
-        return filled_registry
-    return None
+    if registry is not None and (tree_ready(view, registry) or view.failing(registry)):
+        return None
+    return waits.for_step("the registry to hold the images", "distribute-registry")
 
 
 def _wait_for_joins(view: ClusterView, image: ImageInfo, leader: HostView) -> Wait | None:

@@ -6,9 +6,6 @@ from sealcluster.core.facts import HostFacts
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.needs import COMMANDS, NAME, declared
 
-LABEL = COMMANDS
-"""The label in which an image lists the commands that its scripts need and do not bring, separated by spaces."""
-
 OURS = frozenset(("bash", "tar", "gzip", "sha256sum", "flock", "awk", "sed", "grep", "find", "xargs", "cmp"))
 """The commands that our own scripts need, whatever the image is."""
 

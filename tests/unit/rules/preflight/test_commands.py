@@ -3,13 +3,13 @@
 from dataclasses import replace
 
 from sealcluster.core.images import ImageInfo
-from sealcluster.rules.preflight import commands
+from sealcluster.core.needs import COMMANDS
 from sealcluster.rules.preflight.checks import preflight
 from unit.core.views import facts, host, spec, view
 
 SPEC = spec(1, 0)
 OTHER = ImageInfo("example.org/kubernetes:v1.34.3", "kubernetes", "sha256:1", "amd64", "rootfs", "v1.34.3")
-BUILT_IN = replace(OTHER, labels={commands.LABEL: "ip iptables"})
+BUILT_IN = replace(OTHER, labels={COMMANDS: "ip iptables"})
 
 
 def tools_check(image, *missing):
