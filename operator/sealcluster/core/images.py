@@ -21,6 +21,13 @@ _TAG_LINK = re.compile(r"docker/registry/v2/repositories/(.+)/_manifests/tags/([
 
 
 @lru_cache(256)
+def version_in_tag(image: str) -> str:
+    """Return the version in the tag of a container image, or in a bare tag. It is empty if there is none."""
+    without_digest = image.partition("@")[0]
+    found = VERSION.search(without_digest.rpartition(":")[2])
+    return found.group() if found else ""
+
+
 def version_numbers(text: str) -> tuple[int, ...]:
     """The first version in the text as numbers, to compare it; empty if there is none."""
     found = VERSION.search(text)

@@ -339,6 +339,11 @@ class ObservedCluster:
         """The Node of this host."""
         return self.cluster.nodes.get(host.name)
 
+    def has_ready_node(self, host: HostView) -> bool:
+        """Tells whether the host has a Node that is known to be Ready."""
+        node = self.node(host)
+        return node is not None and node.ready
+
     @property
     def initialized(self) -> bool:
         """True once a successful `kubeadm init` is on record."""

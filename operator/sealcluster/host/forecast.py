@@ -17,6 +17,7 @@ from typing import Any
 from sealcluster.core.flags import parse_flags
 from sealcluster.core.image_content import CNI_PLUGINS, CONTAINERD_2_FROM, CONTAINERD_FILE, FILES, MODULES_FILE, REGISTRY_PART, SYSCTL_FILE
 from sealcluster.core.inspection import HIDDEN, Change, Runtime, addresses_in, shown
+from sealcluster.core.objects import field_at
 from sealcluster.host.kernel_forecast import kernel_changes
 from sealcluster.host.services import Service, directives, service, variables_in
 from sealcluster.images.builtin.recipe import load_recipe
@@ -252,11 +253,9 @@ def _has_cri_section(text: str) -> bool:
 def _text_in(document: str, path: Sequence[str]) -> str:
     """Return the text at this path of a JSON document. It is empty if there is none, as when containerd does not run."""
     try:
-        value = json.loads(document)
+        value = field_at(json.loads(document), *path)
     except (ValueError, RecursionError):
         return ""
-    for key in path:
-        value = value.get(key) if isinstance(value, dict) else None
     return value if isinstance(value, str) else ""
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 import re
 
+from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.deliveries import Delivery, Moment, images_named_by
 from sealcluster.core.facts import JobFacts, JournalEntry, Owner, Snapshot, StaticPod
 from sealcluster.core.generation import Generation
@@ -49,10 +50,7 @@ def generation(content: str, of: Owner | None) -> Generation | None:
 def node_address(flags: str) -> str:
     """The IPv4 address in the kubelet's flag ``--node-ip``; empty if there is none."""
     found = re.search(r"--node-ip=([0-9.]+)", flags)
-    try:
-        return str(ipaddress.IPv4Address(found[1])) if found else ""
-    except ValueError:
-        return ""
+    return found[1] if found and is_ipv4(found[1]) else ""
 
 
 def kubelet_flags(text: str) -> str:

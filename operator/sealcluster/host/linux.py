@@ -9,6 +9,7 @@ import ipaddress
 import re
 from collections.abc import Sequence
 
+from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.facts import Disk
 
 MAX_DIGITS = 18
@@ -98,26 +99,23 @@ def ipv6_beside(lines: list[str]) -> dict[str, str]:
 
 def nameservers(lines: list[str]) -> tuple[str, ...]:
     """IPv4 addresses of the resolvers in resolv.conf. The C library uses three; a second file may add as many."""
-    found = []
-    for words in (line.split() for line in lines):
-        if len(words) > 1 and words[0] == "nameserver":
-            try:
-                found.append(str(ipaddress.IPv4Address(words[1])))
-            except ValueError:
-                continue
+    found = filter(is_ipv4, _named_servers(lines))
     return tuple(dict.fromkeys(found))[:6]
 
 
 def pod_nameservers(lines: list[str]) -> tuple[str, ...]:
     """Return the addresses of both families in resolv.conf that the kubelet passes on: the first three."""
     found = []
-    for words in (line.split() for line in lines):
-        if len(words) > 1 and words[0] == "nameserver":
-            try:
-                found.append(str(ipaddress.ip_address(words[1].partition("%")[0])))
-            except ValueError:
-                continue
+    for server in _named_servers(lines):
+        try:
+            found.append(str(ipaddress.ip_address(server.partition("%")[0])))
+        except ValueError:
+            continue
     return tuple(found[:3])
+
+
+def _named_servers(lines: list[str]) -> list[str]:
+    return [words[1] for words in map(str.split, lines) if len(words) > 1 and words[0] == "nameserver"]
 
 
 def _network(line: str) -> ipaddress.IPv4Network | None:

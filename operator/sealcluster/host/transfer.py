@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import base64
-import binascii
 import io
 import tarfile
 from collections.abc import AsyncIterator, Sequence
@@ -140,7 +139,7 @@ class Transfers:
             raise failed
         try:
             found = {path: base64.b64decode("".join(rest), validate=True) for path, *rest in lines if path in paths}
-        except (binascii.Error, ValueError):
+        except ValueError:
             raise failed from None
         return {path: content.decode(errors="replace") for path, content in found.items()}
 

@@ -280,10 +280,8 @@ def _availability(view: ClusterView, plan: PhasePlan) -> ConditionValue:
     was_filled = any(tree_ready(view, host) or has_lost_content(view, host) for host in hosts)
     if not unreachable and not was_filled:
         return not_filled
-    for host in unreachable:
-        node = view.node(host)
-        if node is not None and node.ready:  # it may still serve the other hosts
-            return ConditionValue.unknown(message=f"the registry cannot be observed: {reasons}")
+    if any(map(view.has_ready_node, unreachable)):  # it may still serve the other hosts
+        return ConditionValue.unknown(message=f"the registry cannot be observed: {reasons}")
     return ConditionValue.false(Reason.REGISTRY_FAILED, f"no host is known to serve the registry: {reasons}")
 
 

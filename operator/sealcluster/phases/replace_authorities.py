@@ -225,10 +225,7 @@ def _unrenewed_control_plane_host(view: ClusterView) -> str | None:
 def _first_unready_node(view: ClusterView) -> str | None:
     """Return the name of the first joined host outside maintenance whose Node is not Ready, or None."""
     for host in view.desired:
-        if not view.joined(host) or host.set_aside:
-            continue
-        node = view.node(host)
-        if node is None or not node.ready:
+        if view.joined(host) and not host.set_aside and not view.has_ready_node(host):
             return host.name
     return None
 

@@ -53,8 +53,7 @@ def _wait_for_host(host: HostView) -> Wait:
 
 def _is_down(view: ClusterView, host: HostView) -> bool:
     """Return whether the host already serves no pods. Holding it protects nothing, and the action may be its repair."""
-    node = view.node(host)
-    return node is None or not node.ready or _has_passed_gates(view, host)
+    return not view.has_ready_node(host) or _has_passed_gates(view, host)
 
 
 def _has_passed_gates(view: ClusterView, host: HostView) -> bool:

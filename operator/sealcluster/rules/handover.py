@@ -11,7 +11,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity, cluster_activities
 from sealcluster.core.errors import TerminalError, TransientError, invalid_spec
 from sealcluster.core.identity import AGENT, IDENTITY
-from sealcluster.core.objects import short_list
+from sealcluster.core.objects import field_at, short_list
 from sealcluster.core.paths import OPERATOR_NAMESPACE
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.sides import Texts, operator_spec
@@ -22,7 +22,7 @@ from sealcluster.rules.add_ons.state import Need, current_facts, judge_add_on
 from sealcluster.rules.generations import witnesses
 from sealcluster.rules.names import ETCD_RESTORE, MOVE_HOSTS
 from sealcluster.rules.newer_side import Comparison
-from sealcluster.rules.self_management import is_newer, operator_entry, operator_values, value_at
+from sealcluster.rules.self_management import is_newer, operator_entry, operator_values
 
 NOT_RUNNING = "its operator does not run"
 SILENCE = 60.0
@@ -105,7 +105,7 @@ def _fault_of_operator(view: ClusterView, plans: Mapping[str, PhasePlan]) -> str
 def replicas(name: str, spec: SealClusterSpec) -> int:
     """Return the number of replicas that the spec wants of the operator inside the cluster."""
     entry = operator_entry(spec)
-    return 0 if entry is None else int(value_at(operator_values(name, spec, entry.values or {}), "operator", "replicas") or 0)
+    return 0 if entry is None else int(field_at(operator_values(name, spec, entry.values or {}), "operator", "replicas") or 0)
 
 
 def may_have_records_inside(state: StateRecord | None, *, has_base: bool) -> bool:
@@ -113,7 +113,7 @@ def may_have_records_inside(state: StateRecord | None, *, has_base: bool) -> boo
     if state is None or not state.init.initialized:
         return False
     entries = (entry for entry in state.accepted.get("images", ()) if entry.get("name") == OPERATOR)
-    return has_base or any(value_at(entry.get("values") or {}, "selfManaged", "enabled") is True for entry in entries)
+    return has_base or any(field_at(entry.get("values"), "selfManaged", "enabled") is True for entry in entries)
 
 
 def awaits_api(view: ClusterView) -> bool:

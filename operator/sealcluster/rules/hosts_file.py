@@ -107,8 +107,7 @@ def _balancer_may_be_restarting(view: ClusterView, host: HostView) -> bool:
     That is so if the Node is Ready all the same. Nodes are not Ready before the pod network runs, so it is also so
     shortly after the load balancer's files were written, by the host's own clock.
     """
-    node = view.node(host)
-    if node is not None and node.ready:
+    if view.has_ready_node(host):
         return True
     if host.facts is None or not view.joined(host):
         return False

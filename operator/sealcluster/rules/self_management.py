@@ -10,7 +10,7 @@ from sealcluster.api.field_errors import FieldError
 from sealcluster.api.removals import departures
 from sealcluster.core.errors import invalid_spec
 from sealcluster.core.images import version_numbers
-from sealcluster.core.objects import short_list
+from sealcluster.core.objects import field_at, short_list
 from sealcluster.core.state import StateRecord
 from sealcluster.render.manifests import merged
 
@@ -22,19 +22,13 @@ def operator_entry(spec: SealClusterSpec) -> ClusterImage | None:
     entry = spec.image(OPERATOR)
     if entry is None or entry.is_removed:
         return None
-    return entry if value_at(entry.values or {}, "selfManaged", "enabled") is True else None
-
-
-def value_at(values: Mapping[str, Any], section: str, key: str) -> Any:
-    """Return a value of the chart; None if it is not set."""
-    found = values.get(section)
-    return found.get(key) if isinstance(found, Mapping) else None
+    return entry if field_at(entry.values, "selfManaged", "enabled") is True else None
 
 
 def own_removal_approval(spec: SealClusterSpec) -> RemovalApproval:
     """Return the removals for which the values of the operator inside the cluster demand an approval."""
     entry = operator_entry(spec)
-    value = value_at(entry.values or {}, "operator", "removalApproval") if entry is not None else None
+    value = field_at(entry.values, "operator", "removalApproval") if entry is not None else None
     return RemovalApproval(value or RemovalApproval.NEVER)
 
 
@@ -86,7 +80,7 @@ def refused_inside(name: str, before: SealClusterSpec, spec: SealClusterSpec, st
     edit, entry = command_line_remedy(name, f"sealcluster edit {name}"), operator_entry(spec)
     if entry is None and operator_entry(before) is not None:
         yield _refusal("spec.images", f"the operator cannot end its own management of this cluster; {edit}")
-    if entry is not None and value_at(entry.values or {}, "operator", "replicas") == 0:
+    if entry is not None and field_at(entry.values, "operator", "replicas") == 0:
         yield _refusal("spec.images", "with operator.replicas: 0, no operator would be left to undo it; set spec.paused instead")
     if replaces_operator(before, spec):
         command = f"sealcluster run --name {name} --self-managed"

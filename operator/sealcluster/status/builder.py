@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import hashlib
 import math
-from collections.abc import Iterable
 from dataclasses import replace
 from datetime import datetime
 
@@ -139,11 +138,8 @@ def _progress(report: Report, under_way: tuple[PhaseStart, ...] | None) -> Progr
 
 def _counts(report: Report) -> NodeCounts:
     view = report.view
-
-    def ready(hosts: Iterable[HostView]) -> int:
-        return sum(1 for h in hosts if (n := view.node(h)) is not None and n.ready)
-
-    control_plane, workers = ready(view.control_plane), ready(view.workers)
+    control_plane = sum(map(view.has_ready_node, view.control_plane))
+    workers = sum(map(view.has_ready_node, view.workers))
     return NodeCounts(
         control_plane=f"{control_plane}/{len(view.control_plane)}",
         workers=f"{workers}/{len(view.workers)}",
@@ -183,7 +179,6 @@ def _host(report: Report, host: HostView, problem: Problem | None, action: Actio
 
 def _host_state(report: Report, host: HostView, problem: Problem | None, phase: Phase | None) -> HostState:
     view = report.view
-    node = view.node(host)
     if host.set_aside and problem is None and not view.deleting:
         return HostState.MAINTENANCE
     if host.error is not None and not host.error.terminal and not host.booting:
@@ -195,7 +190,7 @@ def _host_state(report: Report, host: HostView, problem: Problem | None, phase: 
     if host.name in view.updates.updating or (host.entry is not None and host.entry.drained):
         return HostState.UPDATING
     if view.joined(host):  # its kubelet may have yet to register the Node
-        return HostState.READY if node is not None and node.ready else HostState.NOT_READY
+        return HostState.READY if view.has_ready_node(host) else HostState.NOT_READY
     return _state_before_join(host, phase)
 
 

@@ -495,7 +495,7 @@ def _nodes(view: ClusterView, hosts: Sequence[HostView], what: str) -> Condition
     """Whether the Nodes of these hosts are Ready and take pods."""
     aside = [h.name for h in hosts if h.set_aside]
     hosts = [h for h in hosts if not h.set_aside]
-    unready = [h.name for h in hosts if not ((n := view.node(h)) and n.ready)]
+    unready = [h.name for h in hosts if not view.has_ready_node(h)]
     pressure = _pressure(view, hosts)
     if unready:
         ready = f"{len(hosts) - len(unready)} of {len(hosts)} {what}s are Ready"

@@ -15,7 +15,7 @@ from sealcluster.cli.input.parsers import comma_separated
 from sealcluster.cli.input.pod_network import is_built_in_root
 from sealcluster.core.builtin import CILIUM, DEFAULT_NETWORK, newest_release
 from sealcluster.core.errors import invalid_spec
-from sealcluster.core.images import VERSION, version_numbers
+from sealcluster.core.images import version_in_tag, version_numbers
 from sealcluster.core.objects import field_at
 from sealcluster.render.manifests import merged
 from sealcluster.rules.add_ons.checks import release_for
@@ -67,8 +67,7 @@ def _known(name: str) -> str:
 def kubernetes_version(refs: Sequence[str]) -> str:
     """Returns the version in the name of the root file system; empty if it has none. The command's own images come last."""
     roots = [ref for ref in refs if is_built_in_root(ref) or image_repository(ref).endswith("/kubernetes")]
-    found = VERSION.search(roots[-1].partition("@")[0].rpartition(":")[2]) if roots else None
-    return found[0] if found else ""
+    return version_in_tag(roots[-1]) if roots else ""
 
 
 def _release(name: str, kubernetes: str) -> str:

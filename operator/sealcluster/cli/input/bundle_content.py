@@ -9,7 +9,7 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.manifests import Manifests, read_manifests
 from sealcluster.core.builtin import ChartScan, Origin, is_chart
 from sealcluster.core.errors import invalid_spec
-from sealcluster.core.images import VERSION
+from sealcluster.core.images import version_in_tag
 from sealcluster.core.observed_cluster import ObservedCluster
 from sealcluster.core.ports import PullAuth
 from sealcluster.core.state import StateRecord
@@ -45,8 +45,7 @@ def _scan(manifests: Manifests, entry: ClusterImage) -> ChartScan:
             f"bundling {entry.name}: its valuesFrom names the key {key} of {kind} {name}, which the manifest does not contain",
             remedy=f"add the {kind} to the manifest; its passwords need not be the real ones",
         )
-    kubernetes = VERSION.search(spec.images[0].ref.partition("@")[0].rpartition(":")[2])
-    return scan_with_values(view, entry, kubernetes[0] if kubernetes else "")
+    return scan_with_values(view, entry, version_in_tag(spec.images[0].ref))
 
 
 def _logins(manifests: Manifests) -> PullAuth:

@@ -14,9 +14,10 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.text_files import read
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import invalid_spec
+from sealcluster.core.objects import field_at
 from sealcluster.images.mirror import NONE, VARIABLE, Mirror, split
 from sealcluster.render.manifests import merged
-from sealcluster.rules.self_management import is_newer, operator_entry, value_at
+from sealcluster.rules.self_management import is_newer, operator_entry
 
 Document = dict[str, Any]
 
@@ -61,7 +62,7 @@ def pass_settings(spec: Document, settings: Settings, before: SealCluster | None
     if not all(map(_is_public, mirrors)):
         is_installed = before is not None and before.spec.image(OPERATOR) is not None
         mirrors = [] if is_installed else [NONE]
-    elif mirrors and value_at(entry["values"], "operator", "mirror") == [NONE]:
+    elif mirrors and field_at(entry["values"], "operator", "mirror") == [NONE]:
         del entry["values"]["operator"]["mirror"]
     operator = {"mirror": mirrors, "insecureRegistries": list(settings.insecure_registries)}
     values: Document = {"operator": {key: value for key, value in operator.items() if value}}
@@ -76,7 +77,7 @@ def needs_supply(spec: SealClusterSpec, settings: Settings) -> bool:
     if entry is None:
         return False
     has_files = any(str(image.ref).startswith(("oci-archive:", "docker-archive:")) for image in spec.images)
-    of_operator = value_at(entry.values or {}, "operator", "mirror") or []
+    of_operator = field_at(entry.values, "operator", "mirror") or []
     return has_files or of_operator == [NONE] or any(mirror not in of_operator for mirror in _mirrors(settings))
 
 

@@ -13,7 +13,7 @@ from sealcluster.api.network import Endpoint
 from sealcluster.api.scalars import is_ipv4, is_ipv4_network
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.facts import ObservedMember
-from sealcluster.core.images import VERSION, version_numbers
+from sealcluster.core.images import version_in_tag, version_numbers
 from sealcluster.core.inspection import COMPONENTS, ForeignNode, HostInspection, shown
 from sealcluster.core.key_files import OWN_FILES
 from sealcluster.core.objects import short_list
@@ -53,7 +53,7 @@ class ForeignCluster:
     @property
     def version(self) -> str:
         """The Kubernetes version of the first host's API server, which is empty if it is unknown."""
-        return _version_in_tag(self.first.facts.pod_images.get(API_SERVER_MANIFEST, ""))
+        return version_in_tag(self.first.facts.pod_images.get(API_SERVER_MANIFEST, ""))
 
     def settings(self) -> dict[str, Any]:
         """Return the parts of the cluster's spec that do not concern single hosts.
@@ -241,9 +241,9 @@ class ForeignCluster:
     def _check_versions(self) -> Check:
         """Check that the Kubernetes version is supported, and that no upgrade is half done."""
         stored_version = stored(self.first, "cluster").get("kubernetesVersion", self.version)
-        versions = {_version_in_tag(str(stored_version))}
+        versions = {version_in_tag(str(stored_version))}
         for inspection in self.control_plane.values():
-            versions |= {_version_in_tag(inspection.facts.pod_images.get(f"{pod}.yaml", "")) for pod in COMPONENTS}
+            versions |= {version_in_tag(inspection.facts.pod_images.get(f"{pod}.yaml", "")) for pod in COMPONENTS}
         minor = version_numbers(self.version)[:2]
         other_kubelets = [node.name for node in self.first.nodes if version_numbers(node.version)[:2] != minor]
 
@@ -356,13 +356,6 @@ def _subnet_contains(subnet: object, address: str) -> bool:
     if not is_ipv4_network(str(subnet)) or not is_ipv4(address):
         return False
     return ipaddress.IPv4Address(address) in ipaddress.IPv4Network(str(subnet))
-
-
-def _version_in_tag(image: str) -> str:
-    """Return the version in the tag of a container image, or in a bare tag. It is empty if there is none."""
-    without_digest = image.partition("@")[0]
-    found = VERSION.search(without_digest.rpartition(":")[2])
-    return found.group() if found else ""
 
 
 def _has_same_healthy_etcd(inspection: HostInspection, first: HostInspection) -> bool:

@@ -260,9 +260,7 @@ class UpdateQueue:
         for host in view.desired:
             if not view.joined(host) or host.set_aside or host.name in exempt:
                 continue
-            node = view.node(host)
-            is_ready = node is not None and node.ready
-            if host.facts is None or not is_ready:
+            if host.facts is None or not view.has_ready_node(host):
                 unhealthy.append(host.name)
         return unhealthy
 
