@@ -16,8 +16,8 @@ from sealcluster.core.errors import TransientError
 from sealcluster.core.ops import File, JobResult
 from sealcluster.core.ports import Database, Fence, OnStored
 from sealcluster.core.redact import decode_log, decode_printable
+from sealcluster.host import linux
 from sealcluster.host.host_records import is_digest
-from sealcluster.host.linux import number
 from sealcluster.host.output import managed_by_another, owned_by_another_cluster, text, unclaimed
 from sealcluster.host.scripts import Layout, program
 from sealcluster.host.uplink import FAR_UPLOADS, Uplink
@@ -57,7 +57,7 @@ class Transfers:
             self._check_owner(verb, words, doing)
             if verb == "busy":
                 raise TransientError(f"{doing} to host {host}: another transfer of this part is running", host=host)
-            offset = number(words[0]) if words else None
+            offset = linux.number(words[0]) if words else None
             if offset is None or offset > size:
                 raise TransientError(f"{doing} to host {host}: unexpected answer {verb[:40]!a}", host=host)
             on_stored(offset)
@@ -90,15 +90,15 @@ class Transfers:
         return frozenset(digests) & frozenset(text(output.stdout).split())
 
     @asynccontextmanager
-    async def read_snapshot(self, snapshot: int, cluster_id: str) -> AsyncIterator[Database]:
+    async def read_snapshot(self, number: int, cluster_id: str) -> AsyncIterator[Database]:
         """Read a snapshot of etcd from a host of this cluster."""
-        doing = f"reading snapshot {snapshot} of etcd"
-        script = program("read_snapshot", {"R": self._layout.prefix, "cluster": cluster_id, "number": snapshot})
+        doing = f"reading snapshot {number} of etcd"
+        script = program("read_snapshot", {"R": self._layout.prefix, "cluster": cluster_id, "number": number})
         async with self._connection.open(script, within=LONGEST_READ, doing=doing) as channel:
             verb, *words = (await self._answer(channel, doing)).split(" ")
             channel.pace()
             self._check_owner(verb, words, doing)
-            size = number(words[0]) if verb == "snapshot" and len(words) == 2 else None
+            size = linux.number(words[0]) if verb == "snapshot" and len(words) == 2 else None
             if size is None or not is_digest(words[1]):
                 raise self._failure(doing, "there is no such snapshot any more")
             yield Database(size, words[1], channel.blocks())
