@@ -64,7 +64,8 @@ def next_step(view: ClusterView, host: HostView, symptom: Symptom, sick: list[st
     last = host.facts.jobs.get(job_of(RESTART.name)) or host.facts.journal.get(job_of(RESTART.name))
     is_on_ladder = host.treatment.cause not in ("", "etcd")
     has_had_restart = is_on_ladder and last is not None and last.digest == restart_digest(host.treatment.steps)
-    if not has_had_restart or _age(view, host, RESTART.name) >= BETWEEN_FUTILE_RESTARTS:
+    pause = BETWEEN_FUTILE_RESTARTS if host.done(job_of(RESTART.name)) else BETWEEN_RESTARTS
+    if not has_had_restart or _age(view, host, RESTART.name) >= pause:
         return _restart(view, host, symptom, sick)
     is_recovering = any(_age(view, host, step) - host.facts_age < seconds for step, seconds in PATIENCE.items())
     if is_recovering or running_job(host, job_of(RESTART.name)):

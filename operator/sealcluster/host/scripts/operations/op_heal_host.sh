@@ -106,7 +106,7 @@ for unit in $units; do
 	process=$(systemctl show -p MainPID --value "$unit.service")
 	[ "${process:-0}" = 0 ] || kill -KILL "$process"
 	systemctl reset-failed "$unit.service" 2>/dev/null
-	systemctl restart --no-block "$unit.service" || exit
+	timeout 60 systemctl restart "$unit.service" || printf '%s does not start; the next test tells why\n' "$unit"
 done
 
 [ -n "$network" ] || exit 0
