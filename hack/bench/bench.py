@@ -21,6 +21,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import bench_idle
 import bench_line
 import bench_readme
 import bench_start
@@ -38,7 +39,7 @@ ROOT = Path(__file__).resolve().parent.parent.parent
 OLDER, VERSION = PREVIOUS, KUBERNETES
 IMAGES = (f"kubernetes:{VERSION}", "lab-cni:v1", "hello:v1")
 SCENARIOS = {"1": (1, 0), "1+2": (1, 2), "3+2": (3, 2), "upgrade 3+2": (3, 2)}
-OWN_MODULES = {"line": bench_line, "readme": bench_readme, "start": bench_start, "worker": bench_worker}
+OWN_MODULES = {"idle": bench_idle, "line": bench_line, "readme": bench_readme, "start": bench_start, "worker": bench_worker}
 STORE = paths.CACHE / "bench" / "store"
 LIMIT = 1800.0
 CLOCK_TICK = os.sysconf("SC_CLK_TCK")

@@ -120,15 +120,15 @@ def _operator(home: Path, port: int, clusters: int, idle: float, running: list[s
         assert time.monotonic() - began < LIMIT, f"{seen} of {clusters} clusters are ready"
         time.sleep(2)
     started = time.monotonic() - began
-    start_cpu = _cpu(child.pid)
+    start_cpu = cpu_of(child.pid)
     time.sleep(idle / 3)  # the first round of observations is not the steady state
     api, machines = running[0].pid, running[1].pid
-    before = {pid: _cpu(pid) for pid in (child.pid, api, machines)}
+    before = {pid: cpu_of(pid) for pid in (child.pid, api, machines)}
     requests, at, most = _requests(server), time.monotonic(), 0
     while (seconds := time.monotonic() - at) < idle:
         most = max(most, scale_hosts.open_connections(str(home / "wire")))
         time.sleep(1)
-    share = {pid: round(100 * (_cpu(pid) - spent) / seconds, 1) for pid, spent in before.items()}
+    share = {pid: round(100 * (cpu_of(pid) - spent) / seconds, 1) for pid, spent in before.items()}
     found = {
         "startup_seconds": round(started, 1),
         "startup_cpu_seconds": round(start_cpu, 1),
@@ -155,7 +155,7 @@ def _pass(server: str, pid: int, word: str) -> dict[str, Any]:
     url = f"{server}/apis/sealcluster.io/v1alpha1/namespaces/tenant-0/sealclusters/demo"
     patch = json.dumps({"metadata": {"annotations": {"sealcluster.io/retry": word}}}).encode()
     request = urllib.request.Request(url, patch, {"Content-Type": "application/merge-patch+json"}, method="PATCH")
-    began, cpu = time.monotonic(), _cpu(pid)
+    began, cpu = time.monotonic(), cpu_of(pid)
     urllib.request.urlopen(request).close()
     while True:
         with urllib.request.urlopen(url) as answer:
@@ -164,7 +164,7 @@ def _pass(server: str, pid: int, word: str) -> dict[str, Any]:
         if status.get("lastHandledRetryAt") == word:
             return {
                 "pass_seconds": round(time.monotonic() - began, 1),
-                "pass_cpu_seconds": round(_cpu(pid) - cpu, 1),
+                "pass_cpu_seconds": round(cpu_of(pid) - cpu, 1),
                 "status_bytes": len(json.dumps(status, separators=(",", ":"))),
                 "object_bytes": len(text),
             }
@@ -186,7 +186,8 @@ def _requests(server: str) -> int:
         return int(json.loads(answer.read())["requests"])
 
 
-def _cpu(pid: int) -> float:
+def cpu_of(pid: int) -> float:
+    """Returns the CPU seconds of a process."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / TICK
 

@@ -62,6 +62,11 @@ FAULTS = {
     "wrong-bridge-address": Fault(
         "ip -4 address flush dev cni0 && ip address add 100.127.0.1/24 dev cni0", "a pod gets no network: .*cni0", FIVE_MINUTES
     ),
+    "damaged-etcd-database": Fault(
+        "pid=$(crictl inspect -o go-template --template '{{.info.pid}}' $(crictl ps -q --name '^etcd$')) && kill -STOP $pid && "
+        "truncate -s 20000 /var/lib/etcd/member/snap/db && kill -KILL $pid",
+        "etcd keeps crashing .*(SIGBUS|panic|database)",
+    ),
     "missing-resolv-conf": Fault(
         "mv /etc/resolv.conf /root", "the kubelet starts no pod without /etc/resolv.conf", undo="mv /root/resolv.conf /etc"
     ),

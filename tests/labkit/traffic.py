@@ -31,11 +31,16 @@ class ApiClient:
     timeout: float = 10.0
     """Limit for each request in seconds."""
     resource: str = "configmaps"
+    pause: float = PAUSE
+    looks_first: bool = False
+    """Whether to read the counter before each write too, for `lost`."""
     writes: int = 0
     confirmed: int = 0
     """The last value of the counter whose write was confirmed."""
     retries: int = 0
     failures: list[str] = field(default_factory=list)
+    lost: list[int] = field(default_factory=list)
+    """Confirmed values that were gone before the next write."""
     longest: float = 0.0
     """Duration of the slowest write in seconds, including its retry."""
 
@@ -71,7 +76,7 @@ class ApiClient:
         self._thread.join(60)
 
     def _run(self) -> None:
-        while not self._stop.wait(PAUSE):
+        while not self._stop.wait(self.pause):
             self._write()
 
     def _write(self) -> None:
@@ -82,6 +87,8 @@ class ApiClient:
         for attempt in range(2):
             address = targets[(self._count + attempt) % len(targets)]
             try:
+                if self.looks_first and int(self._ask(address, "GET", "/traffic")["data"]["count"]) < self.confirmed:
+                    self.lost.append(self.confirmed)
                 self._ask(address, "PATCH", "/traffic", {"data": {"count": f"{self._count:08}"}})
                 self.confirmed = self._count
                 seen = self._ask(address, "GET", "/traffic")

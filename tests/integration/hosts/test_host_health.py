@@ -80,6 +80,12 @@ async def test_the_runtime_must_answer_within_a_time_limit(m1, monkeypatch, cric
     assert await said(m1) == (["containerd.service runs but does not answer"] if silent else [])
 
 
+@pytest.mark.parametrize(("setting", "is_missing"), [("/run/resolv.conf", True), ('""', False), ("/etc/resolv.conf", False)])
+async def test_the_file_that_the_kubelet_gives_to_pods_must_exist(m1, setting, is_missing):
+    write(m1, "/var/lib/kubelet/config.yaml", f"resolvConf: {setting}\n")
+    assert await said(m1) == ([f"the kubelet starts no pod without {setting}, which is missing"] if is_missing else [])
+
+
 async def test_a_disk_that_has_become_read_only_is_named(m1):
     with small_disk(m1.file("/var/lib"), "3m") as disk:
         (disk / "kubelet").mkdir()

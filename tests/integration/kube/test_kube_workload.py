@@ -5,6 +5,7 @@ import base64
 import socket
 import time
 from collections.abc import AsyncIterator, Iterator
+from contextlib import AsyncExitStack
 from functools import partial
 from typing import Any
 from urllib.parse import urlsplit
@@ -416,3 +417,28 @@ async def test_images_are_found_in_templates_and_custom_resources(workload: Kube
     named = await workload.named_images()
     assert named.references >= {"acme/database:16", "acme/idle:1"}
     assert named.revision >= int(made["metadata"]["resourceVersion"])
+
+
+async def test_a_dead_webhook_refuses_the_test_pod_and_a_policy_does_not(workload: KubeWorkload, client: KubeClient, down: ApiServer):
+    hooks = Resource(
+        "admissionregistration.k8s.io", "v1", "validatingwebhookconfigurations", "ValidatingWebhookConfiguration", namespaced=False
+    )
+    quotas = Resource("", "v1", "resourcequotas", "ResourceQuota")
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}
+    hook = {"name": "dead.example.com", "clientConfig": {"url": f"https://127.0.0.1:{down.port}"}, "rules": [rule]}
+    hook |= {"sideEffects": "None", "admissionReviewVersions": ["v1"]}
+
+    async def names_the_webhook() -> bool:
+        return "dead.example.com" in await workload.pod_refusal()
+
+    if await client.find(ACCOUNTS, "default", "default") is None:
+        await client.create(ACCOUNTS, {"metadata": {"name": "default"}}, "default")
+    assert await workload.pod_refusal() == ""
+    assert await client.find(PODS, "sealcluster-test", "default") is None
+    async with AsyncExitStack() as cleanup:
+        await client.create(quotas, {"metadata": {"name": "none"}, "spec": {"hard": {"pods": "0"}}}, "default")
+        cleanup.push_async_callback(client.delete, quotas, "none", "default")
+        assert await workload.pod_refusal() == ""
+        await client.create(hooks, {"metadata": {"name": "dead"}, "webhooks": [hook]})
+        cleanup.push_async_callback(client.delete, hooks, "dead")
+        await eventually(names_the_webhook, "the refusal")

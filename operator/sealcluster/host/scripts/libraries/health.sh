@@ -35,6 +35,7 @@ test_runtime() {
 
 # Any answer at its health port will do: a kubelet calls itself unhealthy for causes that lie elsewhere, too.
 test_kubelet() {
+	[ -s "$R/var/lib/kubelet/config.yaml" ] || return 0
 	while read -r key value; do
 		[ "$key" != resolvConf: ] || resolver=$value
 	done <"$R/var/lib/kubelet/config.yaml"
