@@ -214,6 +214,7 @@ def _crash(lines: list[str]) -> str:
 
 def _words_of(line: str) -> str:
     """Return the message and the error in a line of etcd's log, which is JSON and may be cut off. Other lines stay as they are."""
+    line = re.sub(r" \{ClusterID:.*\]\}", "", line)  # a dump of all members would crowd out the error
     return ": ".join(re.findall(r'"(?:msg|error)":"((?:[^"\\]|\\.)*)', line)) if line.startswith('{"level":') else line
 
 

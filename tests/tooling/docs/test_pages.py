@@ -67,6 +67,7 @@ def test_the_values_of_labels_are_listed() -> None:
         "outcome",
         "alarm",
         "add_on",
+        "step",
     }
 
 

@@ -15,7 +15,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import BackupView
 from sealcluster.core.plan import PhasePlan, Problem
-from sealcluster.core.state import StateRecord
+from sealcluster.core.state import StateRecord, Treatment
 from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
 from sealcluster.status.conditions import Assessment
@@ -36,7 +36,8 @@ def report(**more: Any) -> Report:
     cluster = ClusterFacts(nodes={first: NodeFacts(first, "u", ready=True)})
     backups = BackupView("s3://backups/demo/c1", (Backup("5-7-v1.age", 5.0, 7, "v1", 1, 7e9), Backup("4-6-v1.age", 4.0, 6, "v1", 1, 6e9)))
     images = {"amd64": (ImageInfo("web:v1", "web", "sha256:0", "amd64", "application", labels={ADD_ON: "true"}),)}
-    state = StateRecord("c1", version="v1.37.3")
+    treatments = {first: Treatment(steps={"replace-member": 9.0}), second: Treatment(steps={"replace-member": 8.0})}
+    state = StateRecord("c1", version="v1.37.3", treatments=treatments)
     view = ClusterView("demo", "ns", 1, spec, state, hosts, cluster=cluster, backups=backups, images=images)
     plans = {"join-workers": PhasePlan(actions=(action("join-workers", "join", second), action("join-workers", "label", second)))}
     problems = (
@@ -52,6 +53,7 @@ def test_a_report_becomes_gauges() -> None:
     labels = 'name="demo",namespace="ns"'
     for line in (
         "sealcluster_objects 1.0",
+        f'sealcluster_repair_timestamp_seconds{{{labels},step="replace-member"}} 9.0',
         f"sealcluster_ready{{{labels}}} 0.0",
         f'sealcluster_add_on{{add_on="web",{labels},state="Pending"}} 1.0',
         f"sealcluster_etcd_size_bytes{{{labels}}} 3.0",

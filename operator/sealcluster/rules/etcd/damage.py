@@ -12,6 +12,7 @@ _DAMAGE = re.compile(
     r"|page \d+ already freed|signal SIGBUS|failed to find database snapshot file|failed to unmarshal (mvccpb|lease)"
     # the write-ahead log
     r"|crc mismatch|wal: (file not found|snapshot not found|slice bounds|max entry size)|failed to (read|repair) WAL|proto: "
+    r"|cannot use none as id|error validating peerURLs"  # only a member without a log validates them
     # what the other members know of it
     r"|has already been bootstrapped|raft log corrupted|conflict with committed entry|found data inconsistency with peers"
 )
