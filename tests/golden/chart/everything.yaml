@@ -596,6 +596,18 @@ spec:
       labels:
         severity: critical
     -
+      alert: SealClusterHostSick
+      annotations:
+        description: They answer but fail a test. The conditions ControlPlaneHealthy and
+          WorkersReady name the cause.
+        runbook_url: https://docs.example/runbooks#sealclusterhostsick
+        summary: '{{ $value }} hosts of SealCluster {{ $labels.namespace }}/{{ $labels.name
+          }} are sick'
+      expr: sealcluster_hosts{state="sick"} > 0
+      for: 15m
+      labels:
+        severity: warning
+    -
       alert: SealClusterBmcUnusable
       annotations:
         description: They do not answer, or have not passed the check that they belong to
@@ -653,6 +665,18 @@ spec:
           alarm {{ $labels.alarm }}
       expr: sealcluster_etcd_alarm == 1
       for: 5m
+      labels:
+        severity: critical
+    -
+      alert: SealClusterEtcdMemberLost
+      annotations:
+        description: The next failure may stop the cluster. The condition EtcdHealthy names
+          the hosts.
+        runbook_url: https://docs.example/runbooks#sealclusteretcdmemberlost
+        summary: etcd of SealCluster {{ $labels.namespace }}/{{ $labels.name }} lacks {{
+          $value }} of its members
+      expr: sealcluster_hosts{state="etcd_lost"} > 0
+      for: 15m
       labels:
         severity: critical
     -

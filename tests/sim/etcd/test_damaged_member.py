@@ -9,7 +9,6 @@ from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import ConditionStatus
 from sealcluster.controller.metrics import Metrics
-from sealcluster.core.state import StateRecord
 from sim.etcd.common import MINUTE, annotate, command_in, has, restore, snapshot, stalled, write
 from sim.etcd.test_backups import backed_up, begin, in_store
 from sim.simulate import PATIENCE, cluster, job_runs, simulate
@@ -65,9 +64,7 @@ def test_without_permission_the_status_quotes_etcd_until_a_person_asks():
         await asyncio.sleep(2 * MINUTE)
         assert (sim.work(), sim.last.conditions[C.ETCD_HEALTHY].reason) == ({}, Reason.ETCD_CORRUPT)
         assert all(f'sealcluster_hosts{{state="{state}"}} 1.0' in metrics(sim) for state in ("sick", "etcd_lost"))
-        await sim.operators[-1].kill()
-        sim.management.state = StateRecord.loads(sim.management.state).with_treatment("m2", asked=True).dumps()
-        sim.start()
+        annotate(sim, command_in(message))
         await replaced(sim, "m2")
 
     simulate(cluster(*HOSTS), scenario)
@@ -79,7 +76,8 @@ def test_a_second_member_is_not_replaced_on_the_same_day():
         garble(sim.kube, sim.machine("m2"))
         await replaced(sim, "m2")
         garble(sim.kube, sim.machine("m3"))
-        assert command_in(await stalled(sim, "less than a day ago")) == {"sealcluster.io/repair": "m3"}
+        annotate(sim, command_in(await stalled(sim, "less than a day ago")))
+        await replaced(sim, "m3")
 
     simulate(repairing(*HOSTS), scenario)
 
