@@ -24,7 +24,7 @@ from sealcluster.rules.commands import repair_command
 from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.etcd.health import CORRUPT, alarms, answers, in_quorum, members_without_host
 from sealcluster.rules.etcd.lock import unreachable_holder, waiting_for_holder
-from sealcluster.rules.etcd.restore import STOP_JOB
+from sealcluster.rules.etcd.restore import STOP_JOB, members
 from sealcluster.rules.etcd.restore_checks import lost_quorum_problems, remedy_for_damage
 from sealcluster.rules.etcd.snapshots import DAY
 from sealcluster.rules.etcd.versions import running_etcd
@@ -99,9 +99,8 @@ class ReplaceMember(Phase):
 
 def _reason_it_is_unsafe(view: ClusterView, host: HostView) -> tuple[str, str] | None:
     """Return why etcd cannot do without this member, and the remedy. None if it can."""
-    members = [other for other in view.hosts.values() if other.entry and other.was_control_plane]
     etcd = etcd_state(view)
-    others = {each.name for each in etcd.voters or members} - {host.name}
+    others = {each.name for each in etcd.voters or members(view)} - {host.name}
     if lost := lost_quorum_problems(view):
         return lost[0].message, lost[0].remedy
     if view.adopted:

@@ -109,6 +109,19 @@ def test_without_a_quorum_the_remedy_restores_the_best_data(members, damaged, ke
     simulate(repairing(*HOSTS[:members]), scenario)
 
 
+def test_a_host_that_has_yet_to_join_is_no_third_member():
+    async def scenario(sim):
+        await sim.settled()
+        garble(sim.kube, sim.machine("m2"))
+        sim.submit(repairing("m1", "m2", "m3"))
+        await sim.until(lambda r: "m3" in r.view.state.inventory)
+        await restore(sim, command_in(await stalled(sim, "fewer than three members"))[RESTORE_ANNOTATION])
+        await sim.settled()
+        assert sim.voters() == ["m1", "m2", "m3"]
+
+    simulate(repairing("m1", "m2"), scenario)
+
+
 @pytest.mark.parametrize("damage", [diverge, found_anew])
 def test_backups_come_from_the_other_members(damage):
     async def scenario(sim):
