@@ -34,7 +34,10 @@ def _hang(unit):
 
 
 def _crash(unit, damage, words):
-    return Fault(f"systemctl stop {unit}; {damage}; systemctl start --no-block {unit}", f"{unit}.service does not stay up: .*({words})")
+    return Fault(
+        f"systemctl stop {unit}; {damage}; systemctl start --no-block {unit}",
+        f"{unit}.service (does not stay up|runs but does not answer): .*({words})",
+    )
 
 
 def _cut_off(path):

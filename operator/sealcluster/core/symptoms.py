@@ -41,7 +41,7 @@ class Symptom:
 
     part: Part
     subject: str
-    """The unit or the static pod; empty for other parts."""
+    """The unit, the static pod or the pod network; empty for other parts."""
     text: str = field(compare=False)
     remedy: str = field(compare=False)
 
@@ -66,7 +66,7 @@ def symptoms(facts: HostFacts) -> Iterator[Symptom]:
             yield Symptom(Part.STATIC_POD, pod, crash, f"read its log on the host: crictl logs $(crictl ps -a -q -l --name {pod})")
     if facts.pod_network_failure:
         remedy = "check /etc/cni/net.d on the host, and the log of the pod network's pod there"
-        yield Symptom(Part.POD_NETWORK, "", f"a pod gets no network: {facts.pod_network_failure}", remedy)
+        yield Symptom(Part.POD_NETWORK, "the pod network", f"a pod gets no network: {facts.pod_network_failure}", remedy)
 
 
 def unit_failure(facts: HostFacts, unit: str) -> str:

@@ -74,7 +74,8 @@ class Observation:
     symptoms: Mapping[Symptom, float] | None = None
     """When each symptom of the last observation was first seen. None before the first observation."""
     steady_since: float = 0.0
-    """Since when every observation has found symptoms, or has found none."""
+    """Since when every observation has found symptoms, or has found none. A treatment begins it anew."""
+    is_treated: bool = False
     pod_tested_at: float = float("-inf")
 
     @property
@@ -89,8 +90,10 @@ class Observation:
         So do those of a host that is being treated.
         """
         found = tuple(symptoms(self.facts)) if self.facts is not None and self._boot_and_join() is not None else ()
-        if self.symptoms is None or self.facts is None or bool(found) != bool(self.symptoms):
+        has_changed = bool(found) != bool(self.symptoms) or is_treated != self.is_treated
+        if self.symptoms is None or self.facts is None or has_changed:
             self.steady_since = now
+        self.is_treated = is_treated
         if self.symptoms is None or is_treated:
             self.symptoms = dict.fromkeys(found, float("-inf"))
         else:

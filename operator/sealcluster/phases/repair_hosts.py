@@ -129,7 +129,7 @@ async def _restart(context: Context, view: ClusterView, host: HostView) -> None:
     op = HealHost(
         root=paths.rootfs(view.name),
         node=host.name,
-        units=tuple(dict.fromkeys(symptom.subject for symptom in symptoms if symptom.subject)),
+        units=tuple(dict.fromkeys(symptom.subject for symptom in symptoms if symptom.part is not Part.POD_NETWORK)),
         network=symptoms[0].part is Part.POD_NETWORK,
         ca=trusted_ca(view, host),
         server=server,
@@ -137,7 +137,7 @@ async def _restart(context: Context, view: ClusterView, host: HostView) -> None:
         patches=patches(view, host),
     )
     steps = {**host.treatment.steps, RESTART.name: view.now}
-    await _record(context, host, cause=symptoms[0].subject or "the pod network", steps=steps)
+    await _record(context, host, cause=symptoms[0].subject, steps=steps)
     job = Job(job_of(RESTART.name), treatment.restart_digest(steps), op, timeout=300)
     await context.executor.run(host.name, job, reason=Reason.HOST_UNHEALTHY)
 
@@ -146,7 +146,7 @@ async def _interrupt(context: Context, view: ClusterView, host: HostView, step: 
     """Reboot or rebuild the host. Its pods are not evicted, because a sick host may never stop them, but their PDBs are asked."""
     assert host.facts is not None
     boot_id = host.facts.boot_id
-    if treatment.still_serves(view, host) and (blockers := await context.executor.workload.drain_blockers(host.name, force=True)):
+    if view.has_ready_node(host) and (blockers := await context.executor.workload.drain_blockers(host.name, force=True)):
         text = f"{host.name}: {host.symptoms[0].text}; a PDB forbids its {step.name}: {blockers[0]}"
         raise TerminalError(text, reason=Reason.HOST_NEEDS_REPAIR, host=host.name, remedy="relax that PDB, or delete the pod")
     await _record(context, host, running=step.name, boot_id=boot_id, steps={**host.treatment.steps, step.name: view.now})

@@ -68,7 +68,8 @@ def drift(view: ClusterView) -> tuple[Drift, ...]:
 def deleted_addons(view: ClusterView) -> list[str]:
     """Return those of kubeadm's add-ons that the spec wants, that are gone, and that nothing has replaced."""
     gone = {}
-    if view.network.lacks_proxy and not any(host.facts and PROXY_PORT in host.facts.listening for host in view.desired):
+    working = (host.facts for host in view.desired if host.facts and view.has_ready_node(host))  # others cannot stop their pod
+    if view.network.lacks_proxy and not any(PROXY_PORT in facts.listening for facts in working):
         gone["kube-proxy"] = "proxy"
     if view.network.lacks_dns and not view.cluster.has_dns_deployment:
         gone["coredns"] = "dns"

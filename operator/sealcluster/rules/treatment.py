@@ -61,15 +61,14 @@ def next_step(view: ClusterView, host: HostView, symptom: Symptom, sick: list[st
     # Drift repair starts a unit that somebody has stopped. A restarted kubelet would register a deleted Node again.
     if symptom.part not in REPAIRABLE or host.facts.units.get(symptom.subject) == "inactive" or host.node_missing:
         return None
-    last = host.facts.jobs.get(job_of(RESTART.name)) or host.facts.journal.get(job_of(RESTART.name))
-    is_on_ladder = host.treatment.cause not in ("", "etcd")
-    has_had_restart = is_on_ladder and last is not None and last.digest == restart_digest(host.treatment.steps)
-    pause = BETWEEN_FUTILE_RESTARTS if host.done(job_of(RESTART.name)) else BETWEEN_RESTARTS
-    if not has_had_restart or _age(view, host, RESTART.name) >= pause:
-        return _restart(view, host, symptom, sick)
     is_recovering = any(_age(view, host, step) - host.facts_age < seconds for step, seconds in PATIENCE.items())
     if is_recovering or running_job(host, job_of(RESTART.name)):
         return _waiting(host, symptom, f"{host.name} to recover after its repair")
+    last = host.facts.journal.get(job_of(RESTART.name))
+    has_arrived = last is not None and last.digest == restart_digest(host.treatment.steps)
+    pause = BETWEEN_FUTILE_RESTARTS if host.done(job_of(RESTART.name)) else BETWEEN_RESTARTS
+    if host.treatment.cause != symptom.subject or not has_arrived or _age(view, host, RESTART.name) >= pause:
+        return _restart(view, host, symptom, sick)
     if view.observed_for < CONFIRMED:
         return _waiting(host, symptom, f"more tests of {host.name}")
     return _interruption(view, host, symptom, sick)
@@ -100,13 +99,7 @@ def _interruption(view: ClusterView, host: HostView, symptom: Symptom, sick: lis
     failing = [each.name for each in view.desired if each.name in sick or _is_out(view, each)]
     if len(failing) > max(1, len(view.desired) // HOSTS_PER_FAILURE) and not host.treatment.asked:
         return _needs_person(host, symptom, _together(failing), command)
-    return Action(PHASE, step, host.name, why=symptom.text, gated=still_serves(view, host))
-
-
-def still_serves(view: ClusterView, host: HostView) -> bool:
-    """Return True if the host's pods still count for PDBs and Services, although no new one starts."""
-    node = view.node(host)
-    return node is not None and node.ready
+    return Action(PHASE, step, host.name, why=symptom.text, gated=view.has_ready_node(host))
 
 
 def _obstacle(view: ClusterView, host: HostView, step: ActionType) -> str:
@@ -123,7 +116,7 @@ def _obstacle(view: ClusterView, host: HostView, step: ActionType) -> str:
 
 def _is_out(view: ClusterView, host: HostView) -> bool:
     """Return True for a joined host that does not work, unless a person has set it aside."""
-    is_down = host.error is not None or Activity.REPAIR in host.activities or not still_serves(view, host)
+    is_down = host.error is not None or Activity.REPAIR in host.activities or not view.has_ready_node(host)
     return is_down and view.joined(host) and not host.set_aside
 
 

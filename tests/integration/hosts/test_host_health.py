@@ -29,6 +29,13 @@ def set_unit(m1, name, state):
     (m1.box.units / f"state-{name}.service").write_text(state)
 
 
+def open_socket(m1, monkeypatch):
+    m1.file("/run/containerd").mkdir()
+    monkeypatch.chdir(m1.file("/run/containerd"))  # the whole path is too long for a socket
+    with socket.socket(socket.AF_UNIX) as runtime:
+        runtime.bind("containerd.sock")
+
+
 async def said(m1, query=None):
     return [symptom.text for symptom in symptoms(await m1.port().facts(query or FactsQuery()))]
 
@@ -73,11 +80,17 @@ async def test_no_log_is_read_while_the_kubelet_listens_or_has_its_own_port(m1, 
 async def test_the_runtime_must_answer_within_a_time_limit(m1, monkeypatch, crictl, silent):
     set_unit(m1, "containerd", "active")
     m1.box.tool("crictl", f"#!/bin/sh\n{crictl}\n")
-    m1.file("/run/containerd").mkdir()
-    monkeypatch.chdir(m1.file("/run/containerd"))  # the whole path is too long for a socket
-    with socket.socket(socket.AF_UNIX) as runtime:
-        runtime.bind("containerd.sock")
+    open_socket(m1, monkeypatch)
     assert await said(m1) == (["containerd.service runs but does not answer"] if silent else [])
+
+
+async def test_a_runtime_that_runs_without_its_cri_plugin_is_named_with_the_cause(m1, monkeypatch):
+    line = 'level=warning msg="failed to load plugin" error="invalid database" id=io.containerd.cri.v1.images'
+    set_unit(m1, "containerd", "active")
+    m1.box.tool("crictl", "#!/bin/sh\necho 'rpc error: code = Unimplemented desc = unknown service' >&2; exit 1\n")
+    m1.box.tool("journalctl", f"#!/bin/sh\necho '{line}'\n")
+    open_socket(m1, monkeypatch)
+    assert await said(m1) == [f"containerd.service runs but does not answer: {line}"]
 
 
 @pytest.mark.parametrize(("setting", "is_missing"), [("/run/resolv.conf", True), ('""', False), ("/etc/resolv.conf", False)])

@@ -21,16 +21,22 @@ test_disks() {
 	esac
 }
 
-# Other errors, such as a crictl that is too old for the runtime, say nothing about the runtime.
+# containerd stays up without its CRI plugin, as with a damaged database. A crictl that does not fit the runtime gets the same answer, so the log decides.
 test_runtime() {
 	[ -S "$R/run/containerd/containerd.sock" ] || return 0
 	said=$(cri 7 pods -q --latest 2>&1)
 	case "$? $said" in
-	'124 '* | *'code = DeadlineExceeded'* | *'code = Unavailable'*)
-		runtime_silent=1
-		section silent containerd
+	'124 '* | *'code = DeadlineExceeded'* | *'code = Unavailable'* | *'server is not initialized'*) ;;
+	*'code = Unimplemented'*)
+		said=$(timeout 3 journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$(systemctl show -p InvocationID --value containerd.service)" |
+			grep -m 1 'failed to load plugin.*\.cri') || return 0
+		section unit-log containerd
+		printf '%s\n' "$said"
 		;;
+	*) return 0 ;;
 	esac
+	runtime_silent=1
+	section silent containerd
 }
 
 # Any answer at its health port will do: a kubelet calls itself unhealthy for causes that lie elsewhere, too.
