@@ -7,7 +7,6 @@ from collections.abc import Mapping
 
 from sealcluster.core.plan import PhasePlan
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import Kind
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.background_observer import BackgroundObserver
 from sealcluster.engine.backoff import CREDENTIAL_REASONS
@@ -111,16 +110,16 @@ class Polling:
         busy = not self._scheduler.idle or watching or _is_unhealthy(view)
         if busy and self.settling(view.monotonic):
             return POLL
-        seconds = min((retry_at - view.monotonic for retry_at in self._retry_times(plans, view.monotonic)), default=RESYNC)
+        seconds = min((retry_at - view.monotonic for retry_at in self._retry_times(view.monotonic)), default=RESYNC)
         if self._under_repair(view, report):
             seconds = min(seconds, REPAIR)
         repairs = filter(None, (seconds_until_repair(view, host) for host in view.desired))
         return max(0.2, min(seconds, _refresh_interval(view), *repairs))
 
-    def _retry_times(self, plans: Mapping[str, PhasePlan], now: float) -> list[float]:
+    def _retry_times(self, now: float) -> list[float]:
         """Return the times at which failed actions and unreachable hosts are to be tried again."""
-        held = _waiting_for_people(plans)  # their retries stay due, and would keep the loop at its quickest pace
-        actions = [failure.retry_at for key, failure in self._observer.failures.items() if key not in held]
+        # A retry that was due in this pass runs or waits. It stays due, and would keep the loop at its quickest pace.
+        actions = [failure.retry_at for failure in self._observer.failures.values() if failure.retry_at > now]
         unreachable = {name: seen for name, seen in self._observer.observations.items() if seen.error is not None}
         # An attempt that is under way stays due until it ends, which takes long if the host is silent.
         hosts = [now + POLL if self._background.is_observing(name) else seen.retry_at for name, seen in unreachable.items()]
@@ -204,12 +203,6 @@ def _refresh_interval(view: ClusterView) -> float:
 def _is_unhealthy(view: ClusterView) -> bool:
     """Return True for a cluster that exists and is not healthy."""
     return view.initialized and not view.healthy
-
-
-def _waiting_for_people(plans: Mapping[str, PhasePlan]) -> set[str]:
-    """Return the keys of the actions that wait for a person."""
-    actions = all_actions(plans)
-    return {action.key for action in actions if action.awaited is not None and action.awaited.kind is Kind.PERSON}
 
 
 def _watched(view: ClusterView, plans: Mapping[str, PhasePlan]) -> set[str]:

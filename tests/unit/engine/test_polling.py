@@ -1,6 +1,8 @@
-"""The polling interval grows with the number of hosts of all engines in the process."""
+"""The polling interval grows with the number of hosts of all engines in the process, and ends at the next retry."""
 
-from sealcluster.engine.polling import FULL_PACE, Pace
+from types import SimpleNamespace
+
+from sealcluster.engine.polling import FULL_PACE, Pace, Polling
 
 
 def test_a_few_hosts_are_polled_at_full_pace():
@@ -33,3 +35,9 @@ def test_hosts_of_an_ended_engine_no_longer_count():
 def test_counts_are_not_shared_between_paces():
     Pace().count("a", 100 * FULL_PACE)
     assert Pace().factor() == 1.0
+
+
+def test_a_retry_that_is_due_and_cannot_start_does_not_hurry_the_loop():
+    failures = {"waits": SimpleNamespace(retry_at=90.0), "backs off": SimpleNamespace(retry_at=105.0)}
+    polling = Polling(SimpleNamespace(failures=failures, observations={}), None, None, None, Pace())
+    assert polling._retry_times(100.0) == [105.0]
