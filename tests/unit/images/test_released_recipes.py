@@ -1,5 +1,6 @@
 """A released recipe never changes: an operator with an empty store builds the images of running clusters from it again."""
 
+import hashlib
 import json
 import os
 import shutil
@@ -17,6 +18,7 @@ from unit.images.test_built_in import opened
 from unit.images.upstream import ADD_ON_CONTAINERS, EARLIER_ADD_ON_CONTAINERS, Upstream
 
 RELEASED = Path(__file__).parents[2] / "golden/recipes.json"
+RELEASED_NOTES = RELEASED.with_name("recipe_notes.json")
 SAMPLES = {ref.partition(":")[0]: ref for ref in ("kubernetes:v1.34.3", "flannel:v0.28.11", *ADD_ON_CONTAINERS, *EARLIER_ADD_ON_CONTAINERS)}
 """A version of each built-in image that the fixture `upstream` has, and that all its recipes build."""
 JOINT = {f"{name}/r{revision}" for name in ("kubernetes", "flannel") for revision in (1, 2)}
@@ -46,6 +48,15 @@ async def test_released_recipes_are_unchanged(upstream: Upstream, mirrored: Imag
     assert changed == [], "undo the change, and put the changed file into a folder with the next number"
     newest = {f"{name}/r{recipe.revisions(name)[-1]}" for name in NAMES}
     assert set(present) - newest <= set(released), "only the newest recipe of an image may be unreleased"
+
+
+def test_the_notes_of_released_recipes_are_unchanged() -> None:
+    """The status quotes `mends.yaml`, which no fingerprint covers. UPDATE_GOLDEN=1 adds entries, and never replaces one."""
+    files = {key: recipe.RECIPES / key / "mends.yaml" for key in sorted({*json.loads(RELEASED.read_text()), *JOINT})}
+    present = {key: hashlib.sha256(file.read_bytes()).hexdigest() for key, file in files.items() if file.exists()}
+    if os.environ.get("UPDATE_GOLDEN"):
+        RELEASED_NOTES.write_text(json.dumps(present | json.loads(RELEASED_NOTES.read_text()), indent=2) + "\n")
+    assert present == json.loads(RELEASED_NOTES.read_text())
 
 
 @pytest.mark.parametrize("revision", [1, recipe.revisions()[-1]])
