@@ -269,8 +269,8 @@ def _with_waits(plan: PhasePlan, held: Mapping[str, Wait]) -> PhasePlan:
 
 def _is_obsolete(view: ClusterView, gate: Gate, phase: Phase, action: Action) -> bool:
     """Return True if the gate would not admit this running action any more, for a reason that does not pass."""
+    permit = phase.permit_of(view, action)
     records_are_old = view.hold is not None and bool(view.hold.take_over)
-    if records_are_old and not _CONFIRMATIONS.isdisjoint(gate.lacking(phase.permit_of(view, action))):
+    if records_are_old and not _CONFIRMATIONS.isdisjoint(gate.lacking(permit)):
         return True
-    permit = action.type.permit or phase.permit
     return phase.cancel_on_deletion and not _ENDINGS.isdisjoint(gate.conflicts(permit, action.host))

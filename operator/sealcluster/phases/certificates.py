@@ -18,7 +18,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, JOIN_JOB
 from sealcluster.core.objects import short_list
 from sealcluster.core.ops import GenerateCSRs, InstallCertificates, Job, RestartPods
-from sealcluster.core.permits import UPKEEP
+from sealcluster.core.permits import UPKEEP, Permit
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.renewal import SHARE, clock_error, is_due, wrong_clock
 from sealcluster.core.view import ClusterView
@@ -195,7 +195,7 @@ class Certificates(Phase):
         """
         own_running = (action for action in view.running.values() if action.phase == self.name)
         busy_hosts = {action.host for action in own_running if action.type is not ISSUE}
-        ready = [action for action in actions if _can_take_a_turn(view, action)]
+        ready = [action for action in actions if _can_take_a_turn(view, action, self.permit_of(view, action))]
         if not ready:
             return tuple(actions)
 
@@ -304,11 +304,11 @@ def _has_rootfs(view: ClusterView, host: HostView) -> bool:
         return False
 
 
-def _can_take_a_turn(view: ClusterView, action: Action) -> bool:
+def _can_take_a_turn(view: ClusterView, action: Action, permit: Permit) -> bool:
     """Return whether this is a renewal or a restart that would start now if it were its host's turn."""
     if action.type is ISSUE or action.waiting_for:
         return False
-    if Gate(view).conflicts(action.type.permit or Certificates.permit, action.host):
+    if Gate(view).conflicts(permit, action.host):
         return False
     return not view.backing_off(action.key)
 

@@ -10,6 +10,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
 from sealcluster.core.permits import Input, Permit
 from sealcluster.core.plan import Action, PhasePlan, Problem
+from sealcluster.core.reuse import reusable
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
@@ -35,14 +36,12 @@ _END_OF: Mapping[Activity, Callable[[str], Wait]] = {
 
 
 class Gate:
-    """The gate of one pass: the activities and the missing inputs of one view."""
+    """The gate of one pass: the activities and the missing inputs of one view. They are derived once, whoever asks."""
 
     def __init__(self, view: ClusterView) -> None:
         self._view = view
         self._missing = _missing_inputs(view)
-        # A restore needs every control-plane host, and a deletion needs every host.
-        needs_all_hosts = view.restoring or view.deleting
-        self._set_aside = frozenset(() if needs_all_hosts else (name for name, host in view.hosts.items() if host.set_aside))
+        self._set_aside = _hosts_set_aside(view)
 
     def lacking(self, permit: Permit) -> list[Input]:
         """Return the inputs that this permit needs and that are missing."""
@@ -117,6 +116,14 @@ def _needs_every_host(permit: Permit, action: Action) -> bool:
     return is_for_cluster and Activity.MAINTENANCE not in permit.during
 
 
+@reusable
+def _hosts_set_aside(view: ClusterView) -> frozenset[str]:
+    """Return the hosts that are left alone. A restore needs every control-plane host, and a deletion needs every host."""
+    needs_all_hosts = view.restoring or view.deleting
+    return frozenset(() if needs_all_hosts else (name for name, host in view.hosts.items() if host.set_aside))
+
+
+@reusable
 def _missing_inputs(view: ClusterView) -> dict[Input, Wait]:
     """Return the wait for each input that is missing."""
     missing = {}
