@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from sealcluster.api.status import HostState
 from sealcluster.core.activities import was_drained_for_maintenance
 from sealcluster.core.host_view import HostView
-from sealcluster.core.permits import HOST_WORK, OUT_OF_SERVICE
+from sealcluster.core.permits import OUT_OF_SERVICE, UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
@@ -30,7 +30,7 @@ class Maintenance(Phase):
 
     name = "maintenance"
     title = "putting hosts into maintenance"
-    permit = HOST_WORK.also_during(*OUT_OF_SERVICE)
+    permit = UPKEEP.also_during(*OUT_OF_SERVICE)
     installs = False
     host_state = HostState.MAINTENANCE
     changes_nodes = True

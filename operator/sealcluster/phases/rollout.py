@@ -178,6 +178,9 @@ class Rollout(Phase):
     def permit_of(self, view: ClusterView, action: Action) -> Permit:
         """Let an update that has begun end: its images were chosen then, and the task runs when its script is back."""
         permit = super().permit_of(view, action)
+        host = view.hosts.get(action.host)
+        if action.type is UNCORDON and host is not None and only_returns(view, host):  # it gets no file first
+            return permit.without(Input.HOST_FILES)
         lacks_something = bool(view.problems or view.unknown_images)
         return permit.without(Input.TASK_SCRIPT, Input.ALL_IMAGES) if lacks_something and _ends_an_update(view, action) else permit
 

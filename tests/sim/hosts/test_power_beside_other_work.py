@@ -184,3 +184,23 @@ def test_outdated_records_that_end_at_the_order_to_cut_the_power_switch_the_host
         assert report.view.hold.problem.reason is Reason.RECORDS_OUTDATED
 
     with_proofs(PAIR, scenario)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("restart", [False, True])
+def test_a_missing_text_of_a_config_holds_back_neither_the_drain_nor_the_return_of_a_cycle(restart):
+    config = {"path": "etc/model.conf", "strategy": "override", "dataFrom": {"secretKeyRef": {"name": "files", "key": "a"}}}
+
+    async def scenario(sim):
+        sim.management.set("Secret", "files", {"a": "text"})
+        await sim.apply(with_bmcs(cluster("m1", "w1", configs=[config]), after=None))
+        sim.management.drop("Secret", "files")
+        if restart:
+            await sim.operators[-1].kill()
+            sim.start()
+        await sim.until(lambda r: any(problem.reason is Reason.SECRET_MISSING for problem in r.problems), 600)
+        assert (await ask(sim, "cycle:w1")).state is RequestState.DONE
+        await sim.until(lambda r: not r.view.state.outages, 600)
+        assert (orders(sim), sim.kube.nodes["w1"].unschedulable) == ({"w1": CYCLE}, False)
+
+    with_proofs(PAIR, scenario)
