@@ -1,5 +1,6 @@
 """Snapshots of a real etcd: only those that can be restored count."""
 
+import asyncio
 import fcntl
 import os
 import re
@@ -198,6 +199,19 @@ async def test_the_timer_rests_beside_a_job_in_a_restore_and_under_another_manag
         assert (tick(m1), await taken(m1)) == (0, ())
     note(m1, RESTORE_JOB)
     assert (tick(m1), len(await taken(m1))) == (0, 1)
+
+
+async def test_a_job_begins_only_after_the_snapshot_of_the_timer(m1):
+    m1.own()
+    timed = m1.box.state / f"jobs/{TIMER_JOB}-timer-1"
+    timed.mkdir(parents=True)
+    with (timed / "lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        job = asyncio.create_task(done(m1, SetSafeguards("{}")))
+        await asyncio.wait([job], timeout=3)
+        has_run_beside = (m1.box.state / "records.json").exists()
+    await job
+    assert (has_run_beside, (m1.box.state / "records.json").exists()) == (False, True)
 
 
 async def test_the_timer_spares_the_snapshot_from_before_an_update(m1, etcd):

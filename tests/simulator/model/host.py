@@ -15,7 +15,7 @@ from sealcluster.core.facts import HostFacts, JournalEntry
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
 from sealcluster.core.network_facts import Outcome
-from sealcluster.core.ops import Claim, CleanHost, File, Job, JobResult, PutFiles, is_repeatable, secrets_of
+from sealcluster.core.ops import Claim, CleanHost, File, Job, JobResult, PutFiles, ReleaseHost, is_repeatable, secrets_of
 from sealcluster.core.ports import Database, FactsQuery, Fence, HostTarget, OnStored
 from sealcluster.core.redact import Redactor
 from sealcluster.engine.executor import FENCE
@@ -23,6 +23,7 @@ from sealcluster.host.jobs import masked
 from sealcluster.host.output import managed_by_another
 from sealcluster.phases.keep_images import KeepImages
 from sealcluster.rules.distribute_registry import COPY_JOB
+from sealcluster.rules.etcd.snapshots import TIMER_JOB
 from simulator.clock import VirtualClock
 from simulator.fake_store import content_of
 from simulator.model import foreign, helm, login, observe
@@ -157,7 +158,9 @@ class ModelHost:
     async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
         """Start the job, or attach to it, and wait for its result."""
         machine = await self._connect("start")
-        run = self._start(machine, job, attempt, fence)
+        while (run := self._start(machine, job, attempt, fence)) is None:
+            await asyncio.sleep(1)
+            machine = await self._connect("start")
         while not run.ended.is_set():
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(KEEPALIVE):
@@ -177,7 +180,8 @@ class ModelHost:
         redact = Redactor((c.password, c.private_key, c.passphrase, c.become_password)).plus(secrets_of(job.op))
         return masked(result, redact)
 
-    def _start(self, machine: Machine, job: Job, attempt: int, fence: Fence) -> JobRun:
+    def _start(self, machine: Machine, job: Job, attempt: int, fence: Fence) -> JobRun | None:
+        """Start or find the job. Return None while it has to wait for the snapshot of the timer."""
         if machine.owner is not None or not isinstance(job.op, Claim):
             self._check_owner(machine, fence.cluster_id, f"starting {job.step}", job.step)
         if fence.number < machine.fence:
@@ -192,6 +196,9 @@ class ModelHost:
         known = machine.jobs.runs.get(key)
         if known is not None:
             return known
+        yields_to_timer = job.step != FENCE and not isinstance(job.op, CleanHost | ReleaseHost)
+        if yields_to_timer and any(other.key[0] == TIMER_JOB for other in machine.jobs.running()):
+            return None
         self.model.note(f"{machine.name}: start {job.step} #{attempt} {job.digest[:8]} ({type(job.op).__name__})")
         self.model.ledger.started(self.model.now(), (f"{machine.name}/{machine.era}", *key))
         if isinstance(job.op, CleanHost):

@@ -101,6 +101,19 @@ check_identity() {
 	[ -z "$identity" ] || [ "$identity" = "$step $digest $attempt" ] || answer refused "$d belongs to another job: $identity"
 }
 
+# The timer may have begun a snapshot since the host was observed. This waits for it, and the answer makes the caller ask again. Cleaning ends
+# all jobs, and the fence changes nothing.
+yield_to_timer() {
+	[ -z "$final" ] && [ "$step" != fence ] || return 0
+	for timed in "$S"/jobs/etcd-snapshot-timer-*/lock; do
+		if [ ! -e "$timed" ] || flock -n "$timed" true; then continue; fi
+		remove_staged
+		release_lock
+		flock -w "$wait" "$timed" true
+		answer running
+	done
+}
+
 start_or_find() {
 	if ! [ -d "$d" ]; then
 		stage
@@ -122,6 +135,7 @@ start_or_find() {
 	if [ -e "$S/journal" ] && grep -q -F " $step $digest $attempt " "$S/journal"; then
 		answer interrupted
 	fi
+	yield_to_timer
 	create_reserve
 	compact
 	journal started - || answer refused "writing $S/journal: $(df -P -k "$S" | tail -n 1)"
