@@ -43,6 +43,7 @@ class KubeletCertificates(Phase):
     name = "kubelet-certificates"
     title = "approving kubelet certificates"
     permit = UPKEEP
+    installs = False
     changes_nodes = True
 
     def plan(self, view: ClusterView) -> PhasePlan:

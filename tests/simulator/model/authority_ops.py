@@ -15,7 +15,7 @@ KUBELET_KEYS = "/var/lib/sealcluster/kubelet-requests"
 @simulates(RequestKubeletCertificates, seconds=(0.5, 3.0))
 async def request_kubelet_certificates(run: Execution, op: RequestKubeletCertificates) -> None:
     """Create keys and return requests."""
-    if not run.machine.files.exists(f"{op.root}/bin/kubeadm"):
+    if not run.machine.files.exists(f"{op.root}/bin/kubeadm") and not run.machine.files.exists("/usr/bin/kubeadm"):
         raise Failed(127, f"{op.root}/bin/kubeadm: No such file or directory")
     await run.spend(1.0)
     run.machine.files.write(KUBELET_KEYS, b"keys", 0o600)
