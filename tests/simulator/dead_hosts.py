@@ -28,6 +28,7 @@ from simulator.simulation import Simulation, describe
 STEP = 5.0
 UNTOLD = 120.0
 """Virtual seconds for which a running operator may say nothing of a host that is off by our order."""
+IF_OFF = "if it is off, "
 OTHER_FAULTS = ("cut-link", "isolate", "partition", "workload-5xx", "management-down", "operator-dies", "second-operator")
 
 
@@ -45,6 +46,8 @@ class PowerChecks:
     def __init__(self, sim: Simulation) -> None:
         self._sim = sim
         self._untold: dict[str, float] = {}
+        self._forgotten: dict[str, int] = {}
+        """The number of orders that each BMC had got when the records were last replaced."""
         sim.management.set("Secret", "bmc", bmcs.SECRET)
         sim.model.ledger.on_freeing = self._freeing
 
@@ -53,10 +56,16 @@ class PowerChecks:
         if outage is not None and outage.cause != Cause.IS_OFF and self._sim.bmcs.has_power(name):
             self._sim.model.violate(f"the pods of {name} are freed although it has power")
 
+    def records_replaced(self) -> None:
+        """Note that the records know nothing of the orders so far. The status must then say what to do if such a host is off."""
+        self._forgotten = {name: len(self._sim.bmcs.of(name).orders) for name in self._sim.model.machines}
+
     def report(self, report: Report) -> None:
         """Record a violation if a host is off by our order for long, and the status does not say what to do."""
         sim, now = self._sim, self._sim.model.now()
         told = {problem.host for problem in report.problems if problem.reason is Reason.HOST_NOT_REPAIRED}
+        forgotten = {name for name, orders in self._forgotten.items() if orders == len(sim.bmcs.of(name).orders)}
+        told |= forgotten & {problem.host for problem in report.problems if IF_OFF in problem.remedy or "bring it back" in problem.remedy}
         for name in report.view.hosts.keys() & sim.model.machines.keys():
             is_off_by_us = sim.bmcs.of(name).orders[-1:] == [Power.OFF] and not sim.bmcs.has_power(name)
             if not is_off_by_us or name in told or any(text.startswith(f"{name} ") for text in warnings(report.view)):

@@ -53,6 +53,7 @@ from sealcluster.rules.kept_images import has_only_copy
 from sealcluster.rules.local_volumes import data_in_the_way, missing_acknowledgement, volumes_of, with_acknowledgement_served
 from sealcluster.rules.lost_claims import with_lost_claims, without_settled_claims
 from sealcluster.rules.names import JOIN_CONTROL_PLANE, REACHABLE_API_SERVER, running_job
+from sealcluster.rules.node_addresses import stranded_member_problem
 from sealcluster.rules.removal_guards import clients_guard, reason_to_stay, replacement_guard
 
 BEGIN = ActionType("begin", "begin the removal", Stops.PODS)
@@ -243,7 +244,7 @@ class RemoveHosts(Phase):
         wait = self._wait_until_observable(view, host)
         member = member_of(view, host) if view.initialized else None
         if wait is not None or member is UNKNOWN:
-            return _waiting_step(host, wait or waits.ETCD)
+            return stranded_member_problem(view, host, self.name) or _waiting_step(host, wait or waits.ETCD)
         has_member = member is not None
         if member is not None:
             refusal = reason_not_to_remove(etcd_state(view), member.name)

@@ -6,8 +6,10 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import MOVE_JOB
 from sealcluster.core.plan import Problem
+from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.host_removal import ours
+from sealcluster.rules.names import running_job
 
 
 def at_rest(view: ClusterView, host: HostView) -> bool:
@@ -48,10 +50,13 @@ def _move_is_due(view: ClusterView, host: HostView) -> bool:
 
     A host that is leaving does not move.
     """
-    interrupted = host.facts is not None and MOVE_JOB in host.facts.journal and not host.done(MOVE_JOB)
-    if not interrupted and view.ips(host) == view.wanted_ips(host):
+    if not _move_was_interrupted(host) and view.ips(host) == view.wanted_ips(host):
         return False
     return view.joined(host) and not host.leaving
+
+
+def _move_was_interrupted(host: HostView) -> bool:
+    return host.facts is not None and MOVE_JOB in host.facts.journal and not host.done(MOVE_JOB)
 
 
 def _is_recorded_machine(view: ClusterView, host: HostView) -> bool:
@@ -102,6 +107,19 @@ def address_problems(view: ClusterView, hosts: Iterable[HostView], phase: str) -
             yield _missing_address(host, phase, "nodeIP", host.wanted_ip, suggestion)
         elif not facts.addresses.issuperset(wanted):
             yield _missing_address(host, phase, "nodeIPv6", host.wanted_ipv6, facts.ipv6_beside.get(host.wanted_ip))
+
+
+def stranded_member_problem(view: ClusterView, host: HostView, phase: str) -> Problem | None:
+    """Return the problem of a leaving host without which etcd has no quorum, and which only a move would bring back."""
+    is_stranded = (cut_off(view, host) or _move_was_interrupted(host)) and not running_job(host, MOVE_JOB)
+    is_member = host.was_control_plane and view.joined(host)
+    if not is_stranded or not is_member or etcd_state(view).healthy:
+        return None
+    assert host.entry is not None
+    text = f"{host.name} cannot leave: etcd has no quorum, and its member no longer works at {host.node_ip}"
+    ways = [] if host.entry.leaving else ["put its entry in spec.hosts back until it has moved"]
+    ways += [f"give it the address {host.node_ip} again"] if cut_off(view, host) else []
+    return Problem(Reason.NODE_ADDRESS_MISSING, text, host.name, phase, ", or ".join(ways))
 
 
 def _missing_address(host: HostView, phase: str, field: str, address: str, suggestion: str | None) -> Problem:

@@ -55,13 +55,13 @@ class Administrator:
         self.retried_at = float("-inf")
         self._values = 0
         sim.bmcs = CheckedBmcs(sim)
-        self._power = PowerChecks(sim)
+        self.power = PowerChecks(sim)
         sim.on_report = self._check
 
     def _check(self, report: Report) -> None:
         self.checks.report(report)
         self.outcomes.report(report)
-        self._power.report(report)
+        self.power.report(report)
 
     # --- acting -------------------------------------------------------------------------------------------------------
     def apply(self, asked: Mapping[str, str] | None = None) -> None:

@@ -23,6 +23,7 @@ from simulator import entry_edits
 from simulator.day_two import NEW_VERSION, OLD_VERSION
 from simulator.day_two.administrator import Administrator
 from simulator.day_two.lasting import mentions
+from simulator.dead_hosts import IF_OFF
 from simulator.model.programs import DROPPED_GATES
 
 BETWEEN_RETRIES = 120.0
@@ -97,12 +98,17 @@ def _retry(admin: Administrator) -> None:
 def follow(admin: Administrator, report: Report, problem: Problem) -> None:
     """Follow the remedy of one problem, in the wording for the cluster's manager."""
     remedy = written_for(admin.manager.in_charge, problem.remedy)
+    if IF_OFF in remedy and admin.sim.bmcs.has_power(problem.host):
+        remedy = remedy.partition(IF_OFF)[0]
     asked = _requests_in(admin, report, remedy)
     if problem.reason is Reason.ADD_ON_NEEDS_CONSENT:
         entry_edits.consent(admin.sim, admin.rng, admin.spec["images"], problem)
         admin.apply(asked)
     elif problem.terminal and _edit(admin, problem, remedy):
         admin.model.note(f"FOLLOW {remedy}")
+    elif _is_to_be_switched_on(admin, problem, remedy):
+        admin.model.note(f"FOLLOW {remedy}")
+        admin.model.power_on(admin.model.machine(problem.host))
     elif asked := _acceptable(admin, problem, asked):
         admin.model.note(f"FOLLOW {remedy}")
         _make(admin, asked)
@@ -150,8 +156,6 @@ def _edit(admin: Administrator, problem: Problem, remedy: str) -> bool:
     ):
         admin.hosts.append(admin.removed.pop(problem.host))
         admin.apply()
-    elif _is_to_be_switched_on(admin, problem, remedy):
-        admin.model.power_on(admin.model.machine(problem.host))
     elif remedy.startswith(f"copy {ENCRYPTION_FILE}"):
         keys = max(machine.files.text(ENCRYPTION_FILE) for machine in admin.control_plane())
         admin.model.machine(problem.host).files.force(ENCRYPTION_FILE, keys.encode())
@@ -177,4 +181,4 @@ def _is_to_be_switched_on(admin: Administrator, problem: Problem, remedy: str) -
     is_off_by_order = problem.host in admin.model.machines and bool(admin.sim.bmcs.of(problem.host).orders)
     if not is_off_by_order or problem.host in admin.lost or admin.model.machine(problem.host).powered:
         return False
-    return any(words in remedy for words in ("by hand", "bring it back", "switch it on;"))
+    return any(words in remedy for words in ("by hand", "bring it back", "power it on;"))

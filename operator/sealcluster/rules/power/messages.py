@@ -82,6 +82,9 @@ def explained_error(view: ClusterView, host: HostView) -> Problem:
     if host.silent and outage is not None and outage.may_be_off and outage.step != Step.SWITCH_OFF:
         remedy = _how_to_switch_on(view, host) if outage.step == Step.OFF else "it returns by itself once it has booted"
         error = replace(error, message=describe(host.name, outage), remedy=remedy)
+    elif host.silent and outage is None and host.spec is not None and host.spec.bmc is not None:
+        # Records from a backup do not know of a later cut, and only a person can tell that from a wanted shutdown.
+        error = replace(error, remedy="; ".join(filter(None, (error.remedy, f"if it is off, {_how_to_switch_on(view, host)}"))))
     held = view.cluster.held_up.get(host.name, HeldUp())
     if held == HeldUp():
         return error

@@ -35,4 +35,5 @@ async def old_records(admin: Administrator) -> None:
     management.state = replace(StateRecord.loads(state), from_backup=admin.rng.random() < 0.5).dumps()
     management.version += 1
     admin.outcomes.forget_beginnings()
+    admin.power.records_replaced()
     await admin.wait(20)
