@@ -82,12 +82,17 @@ def admit(view: ClusterView, plans: Mapping[str, PhasePlan]) -> dict[str, PhaseP
     starting: list[Action] = []
     through_gates: list[Action] = []
     admitted = dict(plans)
+    # The gate knows of a restore only from the next pass on.
+    stopping_all = (action for plan in plans.values() for action in plan.actions if action.type.stops is Stops.CLUSTER)
+    restore_begins = not view.restoring and any(_can_run(view, action) for action in stopping_all)
     for name, plan in plans.items():
         if not plan.actions:
             continue
         actions = []
         for planned in plan.actions:
             action = _with_control_plane_wait(view, planned, starting)
+            if restore_begins and action.type.stops is Stops.ETCD and _is_about_to_start(view, action):
+                action = replace(action, waiting_for=waits.RESTORE)
             if action.gated and _is_about_to_start(view, action):
                 if wait := reason_to_await_gates(view, action, through_gates):
                     action = replace(action, waiting_for=wait)

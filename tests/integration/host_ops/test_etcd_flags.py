@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from sealcluster.core.ops import KubeadmConfigure
+from sealcluster.core.ops import KubeadmConfigure, StopControlPlane
 from sealcluster.host.scripts import STRICT, load
 from sshkit.ops import ROOT, do
 
@@ -53,10 +53,11 @@ def test_the_staged_manifest(tmp_path, running, written, version, expected):
 
 
 @pytest.mark.parametrize(("tag", "is_undone"), [("3.5.21", True), ("3.6.5", False)])
-async def test_flags_of_an_interrupted_trial_are_taken_back_but_not_a_version(m1, tag, is_undone):
+@pytest.mark.parametrize("mark", ["restarting", "on-trial"])
+async def test_flags_of_an_interrupted_trial_are_taken_back_but_not_a_version(m1, mark, tag, is_undone):
     former, tried = etcd("3.5.21"), etcd(tag, "--heartbeat-interval=500")
     files = {
-        "/var/lib/sealcluster/restarting": "",
+        f"/var/lib/sealcluster/{mark}": "",
         "/var/lib/sealcluster/manifests/etcd.yaml": former,
         f"{MANIFESTS}/etcd.yaml": tried,
         f"{ROOT}/bin/kubeadm": "#!/bin/sh\nexit 9\n",
@@ -68,3 +69,18 @@ async def test_flags_of_an_interrupted_trial_are_taken_back_but_not_a_version(m1
     m1.box.tool("kubectl", "#!/bin/sh\n")
     assert (await do(m1, KubeadmConfigure(ROOT, "m1", b"kind: ClusterConfiguration"))).rc == 9
     assert m1.file(f"{MANIFESTS}/etcd.yaml").read_text() == (former if is_undone else tried)
+
+
+@pytest.mark.parametrize(
+    ("mark", "tag", "is_undone"), [("on-trial", "3.5.21", True), ("on-trial", "3.6.5", False), ("other", "3.5.21", False)]
+)
+async def test_a_restore_does_not_start_the_flags_of_an_interrupted_trial(m1, mark, tag, is_undone):
+    former, tried = etcd("3.5.21"), etcd(tag, "--heartbeat-interval=500")
+    pods = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
+    copies = {f"/var/lib/sealcluster/manifests/{pod}.yaml": former for pod in pods}
+    for path, text in {**copies, f"/var/lib/sealcluster/{mark}": "", f"{MANIFESTS}/etcd.yaml": tried}.items():
+        m1.file(path).parent.mkdir(parents=True, exist_ok=True)
+        m1.file(path).write_text(text)
+    m1.box.tool("crictl", "#!/bin/sh\n")
+    assert (await do(m1, StopControlPlane())).rc == 0
+    assert m1.file("/var/lib/sealcluster/restore/etcd.yaml").read_text() == (former if is_undone else tried)

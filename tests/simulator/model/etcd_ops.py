@@ -28,6 +28,7 @@ from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS, version_in
 from simulator.model.etcd import EtcdCluster, Member
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import ETCD_DATA, MANIFESTS
+from simulator.model.restart_ops import ON_TRIAL
 
 WRITES_PER_SECOND = 10
 CONTENT = (
@@ -120,6 +121,8 @@ async def stop_control_plane(run: Execution, op: StopControlPlane) -> None:
         machine.manifest_copies, machine.healthy_manifests = dict(machine.previous_manifests[op.version]), {}
     for name in sorted(CONTROL_PLANE_MANIFESTS):
         running = None if op.version else machine.files.read(f"{MANIFESTS}/{name}") or machine.aside.get(name)
+        if running and machine.files.exists(ON_TRIAL) and _images_in(running) == _images_in(machine.manifest_copies[name]):
+            running = None
         content = running or machine.manifest_copies[name]
         machine.aside[name] = content
         machine.files.remove(f"{MANIFESTS}/{name}")
@@ -128,6 +131,10 @@ async def stop_control_plane(run: Execution, op: StopControlPlane) -> None:
     if not machine.units.active("kubelet"):
         run.model.pods.kill(machine)
     await run.spend(0.2)
+
+
+def _images_in(manifest: bytes) -> list[bytes]:
+    return re.findall(rb"image: .*", manifest)
 
 
 @simulates(PrepareRestore, seconds=(1.0, 60.0))

@@ -30,7 +30,7 @@ from simulator.model.machine import (
     Machine,
 )
 from simulator.model.programs import check_stored_settings
-from simulator.model.restart_ops import RESTARTING, check_etcd_upgrade, come_back, leave
+from simulator.model.restart_ops import ON_TRIAL, RESTARTING, check_etcd_upgrade, come_back, leave
 
 KUBERNETES = "/etc/kubernetes"
 CLUSTER_INFO = "/api/v1/namespaces/kube-public/configmaps/cluster-info"
@@ -436,15 +436,17 @@ async def configure(run: Execution, op: KubeadmConfigure) -> None:
     """Store changed documents in the cluster, then apply them to this machine."""
     machine, planes = run.machine, run.model.control_planes
     kube = planes.of(machine)
+    if machine.files.exists(ON_TRIAL):
+        machine.files.write(RESTARTING, b"")
     _undo_interrupted_etcd_trial(machine)
     api_server_files.put(machine, op.files)
     _undo_interrupted_trial(machine)
+    machine.files.remove(ON_TRIAL)
     kubelet.begin_change(machine, op.states)
     kubelet.put_patches(machine, op.kubelet)
     await come_back(run, 90.0)
     if kube is not None and op.trial:
-        await _tune_etcd(run, etcd_tuning.configured(op.trial))
-        await _try_files(run, kube, op.trial)
+        await _try_settings(run, kube, op.trial)
     if kube is None or not planes.api_at(machine, kube.domain, kube.port, kube, run.now):
         raise Failed(1, "error execution phase preflight: the API server does not answer")
     if op.config:
@@ -464,6 +466,18 @@ async def configure(run: Execution, op: KubeadmConfigure) -> None:
         api_server_files.remove_unused(machine)
     kubelet.write_config(machine, kube)
     await kubelet.end_change(run, kube)
+
+
+async def _try_settings(run: Execution, kube: ModelKube, config: bytes) -> None:
+    """Start etcd and the API server with this configuration. Only an interruption leaves the mark of the trial."""
+    run.machine.files.write(ON_TRIAL, b"")
+    try:
+        await _tune_etcd(run, etcd_tuning.configured(config))
+        await _try_files(run, kube, config)
+    except Failed:
+        run.machine.files.remove(ON_TRIAL)
+        raise
+    run.machine.files.remove(ON_TRIAL)
 
 
 def _undo_interrupted_trial(machine: Machine) -> None:
@@ -568,7 +582,7 @@ def delete_cluster_data(run: Execution) -> None:
     machine.units.stop("kubelet", run.now)
     machine.files.remove(KUBERNETES)
     machine.files.remove(ETCD_DATA)
-    for directory in (KUBELET, KUBEADM_PATCHES, kubelet.FORMER, RESTARTING):
+    for directory in (KUBELET, KUBEADM_PATCHES, kubelet.FORMER, RESTARTING, ON_TRIAL):
         machine.files.remove(directory)
     machine.manifest_copies, machine.healthy_manifests, machine.previous_manifests = {}, {}, {}
     if kube is not None and had_quorum and not kube.etcd.quorum() and not run.model.may_lose_quorum(kube):

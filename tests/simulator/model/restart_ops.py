@@ -13,6 +13,7 @@ from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import MANIFESTS
 
 RESTARTING = "/var/lib/sealcluster/restarting"
+ON_TRIAL = "/var/lib/sealcluster/on-trial"
 LATE_PATCHES: dict[tuple[int, ...], int] = {(3, 5): 26, (3, 6): 11}
 
 

@@ -95,7 +95,7 @@ reset_kubeadm() {
 		remove_tree "$path"
 	done
 	disown_etcd_data
-	rm -rf "$R"/etc/kubernetes/*.conf "$S/requests" "$S/requests.new" "$S/manifests" "$S/restarting" "$S/patches" "$S/kubelet-former"
+	rm -rf "$R"/etc/kubernetes/*.conf "$S/requests" "$S/requests.new" "$S/manifests" "$S/restarting" "$S/on-trial" "$S/patches" "$S/kubelet-former"
 	restore_foreign_files
 }
 

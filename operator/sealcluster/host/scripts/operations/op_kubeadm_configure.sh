@@ -12,8 +12,10 @@ without_kube_proxy() {
 try_api_files() {
 	stage_from in/trial || return 0
 	is_staged etcd && tried=etcd || tried=''
+	: >"$S/on-trial" && sync "$S" || fail "changing settings: the disk may be full: $(disk_usage "$S")"
 	replace_static_pods
 	replaced=$?
+	rm -f "$S/on-trial"
 	[ -z "$tried" ] || keep_etcd_manifest
 	[ "$replaced" != 0 ] || return 0
 	await_restart
@@ -44,9 +46,12 @@ undo_interrupted_etcd_trial() {
 kubeadm=$R$root/bin/kubeadm
 [ -x "$kubeadm" ] || fail "changing settings: $kubeadm is missing"
 require_patches
+# Other jobs, such as a move, may have restarted the control plane since a trial was interrupted.
+[ ! -e "$S/on-trial" ] || : >"$S/restarting"
 undo_interrupted_etcd_trial
 put_all "$R" || fail "changing settings: writing the API server's files failed: $(disk_usage "$R/etc")"
 undo_interrupted_trial
+rm -f "$S/on-trial"
 begin_kubelet_change "$states"
 put_kubelet_patches
 combine_patches

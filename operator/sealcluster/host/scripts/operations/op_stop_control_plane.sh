@@ -18,11 +18,17 @@ return_to_version() {
 }
 [ -z "$version" ] || return_to_version || fail "$doing: restoring the static pods of $version failed: $(disk_usage "$S")"
 
+# is_untried <pod>: an interrupted trial of settings may have left a manifest with which it cannot start. One of another version stays.
+is_untried() {
+	[ -e "$S/on-trial" ] && [ -e "$S/manifests/$1.yaml" ] || return 1
+	[ "$(grep '^ *image:' "$S/manifests/$1.yaml")" = "$(grep '^ *image:' "$(manifest_of "$1")")" ]
+}
+
 for pod in $pods; do
 	file=$R/etc/kubernetes/manifests/$pod.yaml
 	kept=$aside/$pod.yaml
 	source=$S/manifests/$pod.yaml
-	[ -n "$version" ] || source=$(manifest_of "$pod")
+	[ -n "$version" ] || is_untried "$pod" || source=$(manifest_of "$pod")
 	[ -e "$source" ] || fail "$doing: there is no manifest $file, and no copy of it" 66
 	[ "$source" = "$kept" ] || { cp -p "$source" "$kept.new" && sync "$kept.new" && mv "$kept.new" "$kept"; } ||
 		fail "$doing: copying $source failed: $(disk_usage "$S")"
