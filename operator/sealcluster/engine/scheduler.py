@@ -117,11 +117,14 @@ class Scheduler:
         """Return True if an orphaned job blocks this action: an earlier operator's, or one whose connection was lost.
 
         `ours` has our running actions on this host. An exclusive job does not run beside them either. An action that
-        would start the orphaned job itself may begin, and then waits for it. Deletion is never blocked, because
-        cleaning ends whatever runs.
+        would start the orphaned job itself may begin, and then waits for it. Cleaning for a deletion ends whatever
+        runs, so only the release of an adopted host is blocked then.
         """
         host = view.hosts.get(action.host)
-        if host is None or host.facts is None or self._planner.is_teardown(action.phase):
+        if host is None or host.facts is None:
+            return False
+        is_adopted = view.adopted or host.foreign
+        if self._planner.is_teardown(action.phase) and not is_adopted:
             return False
         exclusive = self._planner.exclusive_jobs
         parallel = self._planner.parallel_jobs

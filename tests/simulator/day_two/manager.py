@@ -133,6 +133,8 @@ class Manager:
 
     async def _deliver(self, change: _Change) -> None:
         self._change = None
+        if self._sim.desired is not None and self._sim.desired.deleting and not self.deleting:
+            await self.stop()  # a resource that is applied anew gets a new engine
         if self.in_charge is ManagedBy.OWN_OPERATOR and self._needs_command_line(change):
             self._sim.model.note("the command line takes the cluster back")
             self.in_charge, self._sim.management.down = ManagedBy.COMMAND_LINE, False

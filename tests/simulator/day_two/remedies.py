@@ -22,7 +22,7 @@ from sealcluster.status.report import Report
 from simulator import entry_edits
 from simulator.day_two import NEW_VERSION, OLD_VERSION
 from simulator.day_two.administrator import Administrator
-from simulator.day_two.lasting import mentions
+from simulator.day_two.lasting import Fault, mentions
 from simulator.dead_hosts import IF_OFF
 from simulator.model.programs import DROPPED_GATES
 
@@ -167,6 +167,8 @@ def _edit(admin: Administrator, problem: Problem, remedy: str) -> bool:
     elif remedy.startswith("to delete all its data, remove spec.adopt"):
         admin.spec.pop("adopt", None)
         admin.apply()
+    elif remedy.startswith("let the restore end first"):
+        _put_deletion_off(admin)
     elif problem.reason is Reason.ADOPTION_REFUSED and remedy == "remove the annotation":
         admin.withdraw(problem.message.partition(":")[0])
     elif (refused := re.search(r"remove the annotation (sealcluster\.io/[a-z-]+)", remedy)) and not remedy.startswith("restore another"):
@@ -174,6 +176,18 @@ def _edit(admin: Administrator, problem: Problem, remedy: str) -> bool:
     else:
         return False
     return True
+
+
+def _put_deletion_off(admin: Administrator) -> None:
+    """Manage the cluster again, and delete it once it is Ready."""
+
+    def delete() -> None:
+        admin.manager.deleting = True
+        admin.apply()
+
+    admin.manager.deleting = False
+    admin.retry()
+    admin.faults.append(Fault("the deletion is put off", lambda report: report.ready, delete, prevents_ready=lambda: True))
 
 
 def _is_to_be_switched_on(admin: Administrator, problem: Problem, remedy: str) -> bool:

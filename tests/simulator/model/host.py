@@ -201,7 +201,8 @@ class ModelHost:
             return None
         self.model.note(f"{machine.name}: start {job.step} #{attempt} {job.digest[:8]} ({type(job.op).__name__})")
         self.model.ledger.started(self.model.now(), (f"{machine.name}/{machine.era}", *key))
-        if isinstance(job.op, CleanHost):
+        stops_timer = isinstance(job.op, ReleaseHost) and [other.key[0] for other in machine.jobs.running()] == [TIMER_JOB]
+        if isinstance(job.op, CleanHost) or stops_timer:
             for cut in machine.jobs.interrupt():
                 self.model.note(f"{machine.name}: {cut.key[0]} #{cut.key[2]} is ended")
         for other in machine.jobs.running():
