@@ -140,7 +140,7 @@ def _wait_for_turn(view: ClusterView, ahead: list[str]) -> Wait | None:
         return waits.for_step(f"{ahead[0]} to move", MoveHosts.name, ahead[0])
     if not view.cluster.reachable:
         return REACHABLE_API_SERVER
-    return None
+    return None if etcd_state(view).healthy else waits.ETCD
 
 
 def _wait_for_prerequisites(view: ClusterView, host: HostView) -> Wait | None:

@@ -163,10 +163,17 @@ def reason_to_keep_quorum(view: ClusterView, host: HostView) -> Wait | None:
 def _is_down(view: ClusterView, host: HostView, stops: Stops) -> bool:
     """Return whether what the action stops is down already. The action then costs nothing, and may be the repair."""
     if stops is Stops.ETCD:
-        return host.name not in etcd_state(view).healthy
+        return host.name not in etcd_state(view).healthy and not _has_unseen_recovery(view)
     if stops in (Stops.CONTROLLERS, Stops.API_SERVER):
         return host.name not in view.cluster.ready_control_plane
     return False
+
+
+def _has_unseen_recovery(view: ClusterView) -> bool:
+    """Return whether a member has the quorum although too many were last seen down. Any of those may be back, and needed."""
+    etcd = etcd_state(view)
+    seen_down = {host.name for host in view.joined_control_plane if host.facts is not None} - etcd.healthy
+    return bool(etcd.healthy) and sum(member.name not in seen_down for member in etcd.voters) < etcd.quorum
 
 
 # --- the checks -------------------------------------------------------------------------------------------------------
