@@ -18,7 +18,7 @@ from sealcluster.core.requests import REQUESTS, latest, refusal_of
 from sealcluster.core.state import Step
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.certificates import hosts_with_old_authorities
-from sealcluster.rules.etcd.restore import control_plane_on_record
+from sealcluster.rules.etcd.restore import RESTORE_JOB, control_plane_on_record, restore_digest
 from sealcluster.rules.etcd.snapshots import open_request
 from sealcluster.rules.requests import requested
 from sealcluster.status.conditions import shorten
@@ -43,9 +43,18 @@ def _entries(view: ClusterView, annotation: str, before: Sequence[RequestStatus]
         yield entry
     why = refusal.why if refusal is not None else ""
     if waiting := requested(view, annotation):
-        yield _entry(annotation, waiting, RequestState.WAITING, why)
+        state = RequestState.DONE if _is_done_by_journals(view, annotation, waiting) else RequestState.WAITING
+        yield _entry(annotation, waiting, state, why)
     elif refusal is not None:
         yield _entry(annotation, refusal.value, RequestState.REFUSED, why)
+
+
+def _is_done_by_journals(view: ClusterView, annotation: str, request: str) -> bool:
+    """Return True for a request that the hosts have carried out. Older records do not know it, and nothing repeats it."""
+    hosts = view.serving_control_plane
+    if annotation == RESTORE_ANNOTATION:
+        return view.healthy and any(host.done(RESTORE_JOB, restore_digest(view, request)) for host in hosts)
+    return annotation == SNAPSHOT_ANNOTATION and bool(hosts) and not any(open_request(view, host) for host in hosts)
 
 
 def _unobserved(view: ClusterView, annotation: str) -> str:

@@ -97,6 +97,20 @@ def test_hosts_remember_restores_that_old_records_do_not_know():
     simulate(cluster("m1"), scenario)
 
 
+def test_a_request_that_only_the_hosts_remember_is_done():
+    async def scenario(sim):
+        await sim.settled()
+        for annotation, value in ((RESTORE_ANNOTATION, await snapshot(sim)), (SNAPSHOT_ANNOTATION, "again")):
+            old = StateRecord.loads(sim.management.state)
+            await served(sim, annotation, value)
+            forgotten = {"served": old.served, "restore": old.restore, "snapshot_request": old.snapshot_request}
+            await restart(sim, lambda record, forgotten=forgotten: replace(record, **forgotten))
+            await asyncio.sleep(MINUTE)
+            assert shown(sim, annotation)[-1] == (value, "Done")
+
+    simulate(cluster("m1"), scenario)
+
+
 def test_a_refused_restore_does_not_begin_hours_later():
     async def scenario(sim):
         await sim.settled()
