@@ -117,11 +117,14 @@ class Scheduler:
         """Return True if an orphaned job blocks this action: an earlier operator's, or one whose connection was lost.
 
         `ours` has our running actions on this host. An exclusive job does not run beside them either. An action that
-        would start the orphaned job itself may begin, and then waits for it. Deletion is never blocked, because
-        cleaning ends whatever runs.
+        would start the orphaned job itself may begin, and then waits for it. Cleaning for a deletion ends whatever
+        runs, so only the release of an adopted host is blocked then.
         """
         host = view.hosts.get(action.host)
-        if host is None or host.facts is None or self._planner.is_teardown(action.phase):
+        if host is None or host.facts is None:
+            return False
+        is_adopted = view.adopted or host.foreign
+        if self._planner.is_teardown(action.phase) and not is_adopted:
             return False
         exclusive = self._planner.exclusive_jobs
         parallel = self._planner.parallel_jobs
@@ -269,8 +272,8 @@ def _with_waits(plan: PhasePlan, held: Mapping[str, Wait]) -> PhasePlan:
 
 def _is_obsolete(view: ClusterView, gate: Gate, phase: Phase, action: Action) -> bool:
     """Return True if the gate would not admit this running action any more, for a reason that does not pass."""
+    permit = phase.permit_of(view, action)
     records_are_old = view.hold is not None and bool(view.hold.take_over)
-    if records_are_old and not _CONFIRMATIONS.isdisjoint(gate.lacking(phase.permit_of(view, action))):
+    if records_are_old and not _CONFIRMATIONS.isdisjoint(gate.lacking(permit)):
         return True
-    permit = action.type.permit or phase.permit
     return phase.cancel_on_deletion and not _ENDINGS.isdisjoint(gate.conflicts(permit, action.host))

@@ -83,12 +83,17 @@ def admit(view: ClusterView, plans: Mapping[str, PhasePlan]) -> dict[str, PhaseP
     starting: list[Action] = []
     through_gates: list[Action] = []
     admitted = dict(plans)
+    # The gate knows of a restore only from the next pass on.
+    stopping_all = (action for plan in plans.values() for action in plan.actions if action.type.stops is Stops.CLUSTER)
+    restore_begins = not view.restoring and any(_can_run(view, action) for action in stopping_all)
     for name, plan in plans.items():
         if not plan.actions:
             continue
         actions = []
         for planned in plan.actions:
             action = _with_control_plane_wait(view, planned, starting)
+            if restore_begins and action.type.stops is Stops.ETCD and _is_about_to_start(view, action):
+                action = replace(action, waiting_for=waits.RESTORE)
             if action.gated and _is_about_to_start(view, action):
                 if wait := reason_to_await_gates(view, action, through_gates):
                     action = replace(action, waiting_for=wait)
@@ -162,10 +167,17 @@ def reason_to_keep_quorum(view: ClusterView, host: HostView) -> Wait | None:
 def _is_down(view: ClusterView, host: HostView, stops: Stops) -> bool:
     """Return whether what the action stops is down already. The action then costs nothing, and may be the repair."""
     if stops is Stops.ETCD:
-        return host.name not in etcd_state(view).healthy
+        return host.name not in etcd_state(view).healthy and not _has_unseen_recovery(view)
     if stops in (Stops.CONTROLLERS, Stops.API_SERVER):
         return host.name not in view.cluster.ready_control_plane
     return False
+
+
+def _has_unseen_recovery(view: ClusterView) -> bool:
+    """Return whether a member has the quorum although too many were last seen down. Any of those may be back, and needed."""
+    etcd = etcd_state(view)
+    seen_down = {host.name for host in view.joined_control_plane if host.facts is not None} - etcd.healthy
+    return bool(etcd.healthy) and sum(member.name not in seen_down for member in etcd.voters) < etcd.quorum
 
 
 # --- the checks -------------------------------------------------------------------------------------------------------
