@@ -330,7 +330,7 @@ class HostFacts:
     """PEM of leaf certificates by name (``apiserver``, ``etcd/server``, ``admin.conf``, …). Only on control-plane hosts."""
     etcd: EtcdFacts | None = None
     etcd_divergence: str = ""
-    """The ID of its member and the evidence, if the last comparison found that most members have other data."""
+    """The ID of its member and the evidence, if an attempt at a snapshot found other data than most members have, or broken pages."""
     peer_address: str = ""
     """The address in the peer URL of etcd's static pod, also while a restore has set that aside."""
     snapshots: tuple[Snapshot, ...] = ()

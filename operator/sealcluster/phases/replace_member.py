@@ -3,10 +3,11 @@
 The member leaves etcd before its data are set aside, because a voter that returns empty has forgotten its votes.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 
-from sealcluster.api.conditions import Reason
+from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.core.activities import Activity, was_drained_for_maintenance
+from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import ObservedMember
 from sealcluster.core.host_view import HostView
@@ -49,7 +50,7 @@ class ReplaceMember(Phase):
     """The phase that replaces a damaged member. Its steps follow from etcd's list of members and the host's journal."""
 
     name = REPLACE_MEMBER
-    title = "replacing an etcd member"
+    title = "replacing a damaged etcd member"
     permit = UPKEEP.also_during(Activity.REMOVAL, *OUT_OF_SERVICE)  # a learner that stays would keep every host from joining
     installs = False
     stall_reason = Reason.ETCD_UNHEALTHY
@@ -91,6 +92,12 @@ class ReplaceMember(Phase):
             old = next((voter.id for voter in etcd_state(view).voters if voter.name == host.name), "removed")
             begun = {"steps": steps, "running": self.name, "cause": "etcd", "member": old}
             await context.executor.update_state(lambda state: state.with_treatment(host.name, **begun))
+
+    def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
+        """Name the member that is being replaced. The evidence has gone with its container."""
+        names = ", ".join(name for name, each in view.state.treatments.items() if each.running == self.name)
+        text = f"{names}: its etcd member has damaged data, and is being replaced"
+        return {ConditionType.ETCD_HEALTHY: ConditionValue.false(Reason.ETCD_CORRUPT, text)} if names else {}
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
         """Return all members, because all of them see the change."""

@@ -101,6 +101,17 @@ async def test_only_the_member_with_other_values_is_blamed_and_its_successor_has
     assert (await m2.made.port_.facts(FactsQuery(etcd=True))).etcd_divergence == ""
 
 
+async def test_broken_pages_in_a_snapshot_blame_the_member_and_other_failures_do_not(three):
+    made = three[0].made
+    tool = made.file("/proc/4711/root/usr/local/bin/etcdutl")
+    for words, blames in (("fatal error: out of memory", False), ("panic: freepages: failed to get all reachable pages", True)):
+        tool.unlink()
+        tool.write_text(f"#!/bin/sh\necho '{words}'; exit 2\n")
+        tool.chmod(0o755)
+        assert (await do(made, TAKE)).rc == 1
+        assert (words in (await made.port_.facts(FactsQuery(etcd=True))).etcd_divergence) == blames
+
+
 DAMAGES = {
     "database cut to one page": lambda data: os.truncate(data / "snap/db", 4096),
     "database cut after its header": lambda data: os.truncate(data / "snap/db", 8192),

@@ -25,7 +25,8 @@ def repairing(*names, **more):
 
 
 async def replaced(sim, name):
-    await sim.until(lambda r: r.view.hosts[name].treatment.running, 15 * MINUTE)
+    report = await sim.until(lambda r: r.view.hosts[name].treatment.running, 15 * MINUTE)
+    assert report.conditions[C.ETCD_HEALTHY].message == f"{name}: its etcd member has damaged data, and is being replaced"
     await sim.settled(10 * MINUTE)
     assert not sim.last.view.hosts[name].treatment.running
 

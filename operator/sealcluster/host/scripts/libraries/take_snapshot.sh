@@ -71,7 +71,7 @@ verdict() {
 }
 
 # Fails if most members have other data than this one twice in a row, and leaves the evidence for the next observation. Only their agreement
-# takes it back. etcd's own periodic check would stop all members with an alarm.
+# and a proven snapshot take it back. etcd's own periodic check would stop all members with an alarm.
 compare_members() {
 	id=$(etcdctl_here endpoint status -w simple | cut -d , -f 2 | tr -d ' ')
 	# shellcheck disable=SC2046 # the URLs are words
@@ -81,7 +81,7 @@ compare_members() {
 	for _ in 1 2 3; do
 		said=$(verdict "$@" 2>/dev/null)
 		if [ "$said" = same ]; then
-			rm -f "$S/etcd-divergence"
+			agreed=1
 			return 0
 		elif [ -n "$said" ] && [ -n "$suspected" ]; then
 			replace "$S/etcd-divergence" "$id etcd has other data than most members: $said" || fail "$doing: $said: $(disk_usage "$S")"
@@ -116,12 +116,23 @@ save() {
 	output=$(etcdctl_here snapshot save "$work/db" 2>&1) || fail "$doing: saving failed: $(reason "$output")"
 }
 
+# fail_as_damaged <the tool's words>: broken pages in a faithful copy are those of the member, although its hash may be right. As the leader, it
+# would pass them on to every new member.
+fail_as_damaged() {
+	case ${agreed:-}$1 in
+	1*'freepages: '* | 1*'Page expected to be'* | 1*'integrity check failed'*)
+		! (check_digest) 2>/dev/null || replace "$S/etcd-divergence" "$id the database of etcd is damaged: $1"
+		;;
+	esac
+	fail "$doing: the snapshot is damaged: $1"
+}
+
 # find_tool: sets `tool` to the first program that reads snapshots: one of etcd's image, or the copy from an earlier image.
 find_tool() {
 	for tool in "$tools/etcdutl" "$tools/etcdctl" "$tools"/etcdctl-3.5.* "$snapshots/etcdutl"; do
 		[ -x "$tool" ] || continue
 		status=$(run_tool snapshot status "$work/db" -w json) && [ -n "$(printf '%s' "$status" | json revision)" ] && return 0
-		[ -z "$status" ] || unsupported "$status" || fail "$doing: the snapshot is damaged: $(reason "$status")"
+		[ -z "$status" ] || unsupported "$status" || fail_as_damaged "$(reason "$status")"
 	done
 	return 1
 }
@@ -205,4 +216,5 @@ take_snapshot() {
 	save
 	if find_tool; then prove; else check_digest; fi
 	keep_it
+	[ -z "${agreed:-}" ] || rm -f "$S/etcd-divergence"
 }
