@@ -68,7 +68,7 @@ FAULTS = {
     "damaged-etcd-database": Fault(
         "pid=$(crictl inspect -o go-template --template '{{.info.pid}}' $(crictl ps -q --name '^etcd$')) && kill -STOP $pid && "
         "truncate -s 20000 /var/lib/etcd/member/snap/db && kill -KILL $pid",
-        "etcd keeps crashing .*(SIGBUS|panic|database)",
+        "(etcd keeps crashing .*SIGBUS|its etcd member has damaged data)",
     ),
     "missing-resolv-conf": Fault(
         "mv /etc/resolv.conf /root", "the kubelet starts no pod without /etc/resolv.conf", undo="mv /root/resolv.conf /etc"

@@ -21,6 +21,11 @@ def decode_printable(content: bytes) -> str:
     return content.decode(errors="backslashreplace").replace("\r\n", "\n").translate(_TABLE)
 
 
+def whole_words(text: str, limit: int) -> str:
+    """Cut a text that is yet to be masked. A word that the limit splits goes too, because no mask finds half a secret."""
+    return text if len(text) <= limit else text[: limit + 1].rpartition(" ")[0]
+
+
 _COLOURS = re.compile(rb"\x1b\[[0-9;:]*[mK]|\x1b\(B")
 """What scripts print to colour their text. `tput sgr0` also selects the character set, and grep also erases the line's rest."""
 

@@ -15,6 +15,7 @@ from sealcluster.core.needs import USUAL
 from sealcluster.core.ops import Value
 from sealcluster.core.paths import API_SERVER_FILES
 from sealcluster.core.ports import FactsQuery
+from sealcluster.core.redact import whole_words
 from sealcluster.host import host_records, linux
 from sealcluster.host.etcd import parse_etcd
 from sealcluster.host.image_content import content_values, parse_content
@@ -184,10 +185,15 @@ def printable(value: str, limit: int) -> str:
     return "".join(c if c.isprintable() else "?" for c in value.strip()[:limit])
 
 
+def _quoted(line: str, limit: int) -> str:
+    """Return the beginning of what another process has said."""
+    return printable(whole_words(line, limit), limit)
+
+
 def _refusal(answer: str) -> str:
     """Return containerd's words without crictl's quoting, and without the IDs that differ with every test."""
     words = answer.strip().removesuffix('"').replace('\\"', '"')
-    return printable(re.sub(r'^code = \w+ desc = | ?"?[0-9a-f]{64}"?', "", words), 2 * MAX_LINE)
+    return _quoted(re.sub(r'^code = \w+ desc = | ?"?[0-9a-f]{64}"?', "", words), 2 * MAX_LINE)
 
 
 def _last_error(unit: str, log: list[str]) -> str:
@@ -195,7 +201,7 @@ def _last_error(unit: str, log: list[str]) -> str:
     own = [line for line in log if not line.startswith((f"{unit}.service: ", "Start", "Stop", "Failed to start "))]
     errors = [line for line in own if _ERROR.search(line)]
     line = (errors or own or log or [""])[-1]
-    return printable(_TIMESTAMP.sub("", line), 2 * MAX_LINE)
+    return _quoted(_TIMESTAMP.sub("", line), 2 * MAX_LINE)
 
 
 def _crashes(query: FactsQuery, lines: Callable[[str], list[str]]) -> dict[str, str]:
@@ -208,7 +214,7 @@ def _crash(lines: list[str]) -> str:
     found = re.fullmatch(r"([-a-z0-9]{1,63}) [1-9][0-9]* (-?[1-9][0-9]{0,9})(?: (.*))?", lines[0]) if lines else None
     if found is None or found[2] == "143":
         return ""
-    said = " / ".join(printable(_words_of(line), MAX_LINE) for line in lines[1:][-3:] or [found[3] or "it printed nothing"])
+    said = " / ".join(_quoted(_words_of(line), MAX_LINE) for line in lines[1:][-3:] or [found[3] or "it printed nothing"])
     return f"{found[1]} keeps crashing (exit code {found[2]}): {said}"
 
 

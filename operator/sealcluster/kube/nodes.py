@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from sealcluster.core.facts import NodeFacts
+from sealcluster.core.redact import whole_words
 
 CONTROL_PLANE_TAINTS = frozenset({"node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"})
 TAINTS_ANNOTATION = "sealcluster.io/taints"
@@ -51,7 +52,7 @@ def node_facts(node: Mapping[str, Any]) -> NodeFacts:
 
 def _one_line(message: str) -> str:
     """Return the start of a kubelet's message, without characters that a terminal would obey."""
-    return "".join(c if c.isprintable() else " " for c in message[:MAX_MESSAGE])
+    return "".join(c if c.isprintable() else " " for c in whole_words(message, MAX_MESSAGE))
 
 
 def dns_ready(deployments: Sequence[Mapping[str, Any]]) -> bool:

@@ -84,6 +84,13 @@ async def test_the_runtime_must_answer_within_a_time_limit(m1, monkeypatch, cric
     assert await said(m1) == (["containerd.service runs but does not answer"] if silent else [])
 
 
+async def test_a_long_error_is_not_cut_in_the_middle_of_a_secret(m1):
+    set_unit(m1, "kubelet", "activating")
+    m1.box.tool("journalctl", f"#!/bin/sh\necho 'Error: {'word ' * 116}password-of-the-registry'\n")
+    (text,) = await said(m1)
+    assert text.endswith(" word")
+
+
 async def test_a_runtime_that_runs_without_its_cri_plugin_is_named_with_the_cause(m1, monkeypatch):
     line = 'level=warning msg="failed to load plugin" error="invalid database" id=io.containerd.cri.v1.images'
     set_unit(m1, "containerd", "active")

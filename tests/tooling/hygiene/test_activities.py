@@ -95,7 +95,7 @@ def raw_reads(source):
             yield "restore", node.lineno
         elif node.attr in ("outage", "outages"):
             yield "outage", node.lineno
-        elif node.attr in ("rebuild", "maintenance") and ast.unparse(node.value) != "waits":
+        elif node.attr in ("rebuild", "maintenance") and ast.unparse(node.value).rpartition(".")[2] not in ("waits", "host_repair"):
             yield node.attr, node.lineno
 
 
