@@ -128,3 +128,9 @@ async def test_a_rebuild_refuses_a_runtime_that_others_use(m1, runtime, path, wo
     assert words in result.log
     assert runtime.exists()
     assert not any("reboot" in unit for unit in m1.box.started())
+
+
+async def test_a_rebuild_refuses_a_runtime_in_which_others_keep_only_images(m1, runtime):
+    m1.box.tool("ctr", "#!/bin/sh\necho buildkit; echo k8s.io\n")
+    assert (await do(m1, RebuildRuntime(BOOT_ID))).rc != 0
+    assert runtime.exists()
