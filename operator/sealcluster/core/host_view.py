@@ -64,7 +64,7 @@ class HostView:
     symptoms: tuple[Symptom, ...] = ()
     """The tests that it has failed for `LASTING` seconds, or ever since this process first observed it."""
     steady_for: float = field(default=0.0, compare=False)
-    """Seconds between the first and the last observation in a row that found symptoms, or that found none."""
+    """Seconds between the first and the last observation in a row that found the same repairable symptom, or none."""
     node_missing: int = 0
     """Observations in a row in which the host was joined and the cluster's API had no Node of its name."""
     node_missing_for: float = field(default=0.0, compare=False)

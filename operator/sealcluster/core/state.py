@@ -336,7 +336,7 @@ class Treatment(Record):
     member: str = ""
     """ID of the etcd member that is being replaced, or ``removed`` if it went before these records knew of it."""
     asked: bool = False
-    """True from a person's request until the host is well, or no step is left."""
+    """True from a person's request until the host is well."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -35,6 +35,10 @@ class Part(Enum):
     ADMISSION = auto()
 
 
+REPAIRABLE = (Part.UNIT, Part.POD, Part.POD_NETWORK)
+"""The parts that a restart, a reboot or a rebuild may repair. Static pods crash for causes that survive these."""
+
+
 @dataclass(frozen=True, slots=True)
 class Symptom:
     """One failed test. It stays the same symptom while its words change."""

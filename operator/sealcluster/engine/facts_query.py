@@ -68,7 +68,8 @@ def _is_pod_test_due(known: Knowledge, host: HostView, *, has_network: bool) -> 
     if has_failed or known.state.is_treated(host.name):
         return age >= POD_RETEST
     node = known.cluster.nodes.get(host.name)
-    has_stopped_working = node is not None and not node.ready and not known.network.changing
+    lacks_api = host.was_control_plane and known.api_observed and not known.cluster.reachable
+    has_stopped_working = (lacks_api or (node is not None and not node.ready)) and not known.network.changing
     return age >= POD_TEST and (has_network or has_stopped_working) and not host.activities
 
 

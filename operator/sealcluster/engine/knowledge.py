@@ -287,7 +287,7 @@ def _host_view(known: Knowledge, name: str, now: float) -> HostView:
         unchanged_for={manifest: last - first for manifest, (_, first, last) in observation.manifests.items()},
         etcd_down_for=etcd_down_for,
         symptoms=observation.lasting_symptoms,
-        steady_for=observation.facts_at - observation.steady_since if observation.is_treated == known.state.is_treated(name) else 0.0,
+        steady_for=observation.steady_for(is_treated=known.state.is_treated(name)),
         node_missing=observation.node_missing,
         node_missing_for=now - observation.node_missing_since if observation.node_missing else 0.0,
         node_replaced=observation.node_replaced,

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import ipaddress
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from sealcluster.core.facts import HostFacts, NodeFacts
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.plan import Problem
-from sealcluster.core.symptoms import LASTING, Symptom, symptoms
+from sealcluster.core.symptoms import LASTING, REPAIRABLE, Part, Symptom, symptoms
 from sealcluster.engine.async_utils import monotonic
 
 NODE_GRACE = 40.0
@@ -73,9 +73,10 @@ class Observation:
     """When the host was first and last observed without a healthy etcd member; None if it has one or is unreachable."""
     symptoms: Mapping[Symptom, float] | None = None
     """When each symptom of the last observation was first seen. None before the first observation."""
+    verdict: tuple[Symptom | None, bool] | None = None
+    """The first symptom that a repair may end, and whether the host is being treated. None while it cannot be judged."""
     steady_since: float = 0.0
-    """Since when every observation has found symptoms, or has found none. A treatment begins it anew."""
-    is_treated: bool = False
+    """Since when every observation has had that verdict."""
     pod_tested_at: float = float("-inf")
 
     @property
@@ -83,21 +84,25 @@ class Observation:
         """The symptoms that every observation has shown for `LASTING` seconds."""
         return tuple(symptom for symptom, since in (self.symptoms or {}).items() if self.facts_at - since >= LASTING)
 
-    def track_symptoms(self, now: float, *, is_treated: bool = False) -> None:
-        """Update `symptoms` from the facts that were observed at `now`.
+    def track_symptoms(self, now: float, at_once: Collection[Part] = ()) -> None:
+        """Update `symptoms` from the facts that were observed at `now`. Those of the parts in `at_once` need not last.
 
-        Those of the first observation count at once: a command may not look again, and a new operator must not call a sick host Ready.
-        So do those of a host that is being treated.
+        Nor need those of the first observation: a command may not look again, and a new operator must not call a sick host Ready.
         """
-        found = tuple(symptoms(self.facts)) if self.facts is not None and self._boot_and_join() is not None else ()
-        has_changed = bool(found) != bool(self.symptoms) or is_treated != self.is_treated
-        if self.symptoms is None or self.facts is None or has_changed:
-            self.steady_since = now
-        self.is_treated = is_treated
-        if self.symptoms is None or is_treated:
-            self.symptoms = dict.fromkeys(found, float("-inf"))
-        else:
-            self.symptoms = {symptom: self.symptoms.get(symptom, now) for symptom in found}
+        found = symptoms(self.facts) if self.facts is not None and self._boot_and_join() is not None else ()
+        former = self.symptoms
+        self.symptoms = {each: float("-inf") if former is None or each.part in at_once else former.get(each, now) for each in found}
+
+    def track_verdict(self, now: float, *, is_treated: bool, lacks_agent: bool) -> None:
+        """Update `verdict` from `symptoms`. The time in which the pod network lacks its agent does not count against the host."""
+        first = next((symptom for symptom in self.symptoms or () if symptom.part in REPAIRABLE), None)
+        is_excused = lacks_agent and first is not None and first.part is Part.POD_NETWORK
+        if is_excused or self.verdict != (first, is_treated):
+            self.verdict, self.steady_since = (first, is_treated), now
+
+    def steady_for(self, *, is_treated: bool) -> float:
+        """Return `HostView.steady_for`. Tests from before a request or a step say nothing about it."""
+        return self.facts_at - self.steady_since if self.verdict is not None and self.verdict[1] == is_treated else 0.0
 
     def with_pod_test(self, facts: HostFacts, now: float, *, is_tested: bool) -> HostFacts:
         """Return new facts with the result of the last test pod, if they have none of their own."""

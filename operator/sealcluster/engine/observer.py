@@ -17,6 +17,7 @@ from sealcluster.core.host_view import BOOT_TIME
 from sealcluster.core.plan import CONNECT, Failure, Problem
 from sealcluster.core.ports import Fence, HostPort, HostTarget
 from sealcluster.core.state import UNKNOWN_MACHINE
+from sealcluster.core.symptoms import Part
 from sealcluster.core.unknown import UNKNOWN
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
 from sealcluster.engine.backoff import delay
@@ -276,8 +277,9 @@ class Observer(Knowledge):
             return  # an observation that began later was faster
         observation.finished = number
         self.network.saw_host(name, facts, probe, began)
+        is_first_test = query.pod and observation.pod_tested_at == float("-inf")
         self._record_facts(observation, observation.with_pod_test(facts, now, is_tested=query.pod), reach, now)
-        observation.track_symptoms(now, is_treated=self.state.is_treated(name))
+        self._track_health(name, observation, now, is_first_test=is_first_test)
         check_host_certificates(self, name, observation)
         if facts.owner is not None and facts.owner.cluster_id == self.state.cluster_id:
             await self._catch_up(name, facts, observation.host_key)
@@ -293,6 +295,19 @@ class Observer(Knowledge):
         observation.failures = 0
         observation.retry_at = 0.0
         observation.track_pods(now)
+
+    def _track_health(self, name: str, observation: Observation, now: float, *, is_first_test: bool) -> None:
+        """Update the host's symptoms. A host must pass a test pod after its drain, and all tests after a repair, before it counts as well."""
+        is_treated = self.state.is_treated(name)
+        if is_treated or self.network.conclusive:
+            observation.track_symptoms(now, tuple(Part))
+        else:
+            observation.track_symptoms(now, (Part.POD,) if is_first_test else ())
+        lacks_agent = bool(observation.symptoms) and (not self.cluster.reachable or name in self.network_verdict().without_agent)
+        observation.track_verdict(now, is_treated=is_treated, lacks_agent=lacks_agent)
+        entry = self.state.inventory.get(name)
+        if entry is not None and entry.drained:
+            observation.pod_tested_at = float("-inf")
 
     async def _catch_up(self, name: str, facts: HostFacts, host_key: str) -> None:
         """Record what a host of ours shows and recovered records lack: its fencing number and its identity."""
@@ -326,7 +341,8 @@ class Observer(Knowledge):
             observation.silent_since = now
         remedy = remedy_for_swap(error, self.state, spec) or error.remedy
         observation.error = Problem(error.reason, error.message, name, CONNECT, remedy, terminal=terminal)
-        observation.facts = None
+        observation.facts = observation.verdict = None
+        observation.pod_tested_at = float("-inf")
         self.network.saw_host(name, None, None, now)
         observation.track_pods(now)
         observation.track_symptoms(now)

@@ -8,22 +8,22 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
 from sealcluster.core import paths
 from sealcluster.core.errors import JobFailed, TerminalError
-from sealcluster.core.host_view import HostView
+from sealcluster.core.host_view import UNTREATED, HostView
 from sealcluster.core.ops import HealHost, Job, Reboot, RebuildRuntime
 from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.requests import with_refusal, with_served
 from sealcluster.core.state import Refusal, StateRecord
-from sealcluster.core.symptoms import Part
+from sealcluster.core.symptoms import REPAIRABLE, Part
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.kubelet_certificates import trusted_ca
 from sealcluster.rules import treatment, waits
-from sealcluster.rules.diagnosis import diagnoses, own_symptoms
+from sealcluster.rules.diagnosis import diagnoses
 from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.kubeadm_inputs import patches
 from sealcluster.rules.requests import requested
-from sealcluster.rules.treatment import BOOTED, REBOOT, REBUILD, RECORDING, REPAIRABLE, RESTART, job_of
+from sealcluster.rules.treatment import BOOTED, REBOOT, RECORDING, RESTART, job_of
 
 SERVE = ActionType("serve", "record the request for a repair", Stops.NOTHING, permit=RECORDING)
 END = ActionType("end", "record the end of its repair", Stops.NOTHING, permit=RECORDING)
@@ -57,16 +57,19 @@ class RepairHosts(Phase):
         for host in hosts:
             if host.treatment.boot_id:
                 yield treatment.after_order(view, host)
-            elif host.name in causes:
-                yield treatment.next_step(view, host, causes[host.name], list(causes))
+            elif host.name in causes and (step := treatment.next_step(view, host, causes[host.name], list(causes))):
+                yield step
             elif view.state.is_treated(host.name) and not host.treatment.running:
                 yield self._end(view, host)
 
     def _end(self, view: ClusterView, host: HostView) -> Action | None:
-        """Return the action that closes the treatment of a host without a diagnosis, unless its health is unknown."""
+        """Return the action that closes the treatment of a host that needs no step, unless its health is unknown."""
         if host.set_aside:
             return Action(self.name, END, host.name, why="it is in maintenance")
-        if host.facts is None or host.symptoms or damage_of(view, host):
+        if host.facts is None or any(symptom.part in REPAIRABLE for symptom in host.symptoms):
+            return None
+        may_need_member = host.was_control_plane and (host.facts.etcd is None or damage_of(view, host))
+        if may_need_member and treatment.is_asked(view, host):
             return None
         is_proven = host.steady_for >= RECOVERED and host.facts_age < RECOVERED
         wait = None if is_proven else waits.for_time(f"more tests of {host.name}", host.name)
@@ -84,8 +87,7 @@ class RepairHosts(Phase):
             steps = {**host.treatment.steps, BOOTED.name: view.now}
             if treatment.was_never_begun(host):
                 steps.pop(host.treatment.running, None)
-            is_spent = REBUILD.name in steps  # otherwise one request would allow a reboot every day
-            await _record(context, host, running="", boot_id="", steps=steps, asked=host.treatment.asked and not is_spent)
+            await _record(context, host, running="", boot_id="", steps=steps)
         elif action.type is RESTART:
             await _restart(context, view, host)
         else:
@@ -103,8 +105,9 @@ def _with_request(state: StateRecord, view: ClusterView) -> StateRecord:
     if why := _reason_to_refuse(view, name):
         return with_refusal(state, REPAIR_ANNOTATION, Refusal(value, why))
     state = replace(with_served(state, REPAIR_ANNOTATION, value), repair_request=value)
-    anew = {} if view.hosts[name].treatment.running else {"steps": {}, "cause": ""}
-    return state.with_treatment(name, asked=True, **anew)
+    former = state.treatments.get(name, UNTREATED)
+    steps = former.steps if former.running else {}
+    return state.with_treatment(name, asked=True, steps={**steps, treatment.REQUEST: view.now})
 
 
 def _reason_to_refuse(view: ClusterView, name: str) -> str:
@@ -124,7 +127,7 @@ async def _record(context: Context, host: HostView, **changes: object) -> None:
 
 async def _restart(context: Context, view: ClusterView, host: HostView) -> None:
     """Restore what is damaged, and restart every unit that has failed."""
-    symptoms = [symptom for symptom in own_symptoms(view, host) if symptom.part in REPAIRABLE]
+    symptoms = treatment.repairable(view, host)
     server = f"https://{view.spec.endpoint.domain}:{view.spec.endpoint.port}"
     op = HealHost(
         root=paths.rootfs(view.name),

@@ -32,7 +32,7 @@ from sealcluster.rules.etcd.versions import running_etcd
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, ours
 from sealcluster.rules.names import MOVE_HOSTS, NEW_MEMBER_JOB, REPLACE_MEMBER, running_job
 from sealcluster.rules.node_addresses import cannot_stay
-from sealcluster.rules.treatment import may_interrupt
+from sealcluster.rules.treatment import is_asked, may_interrupt
 
 BEGIN = ActionType("begin", "begin to replace its etcd member", Stops.MEMBER, permit=UPKEEP)
 STOP = ActionType("stop", "stop the control plane", Stops.MEMBER)
@@ -132,7 +132,7 @@ def _reason_to_ask(view: ClusterView, host: HostView) -> tuple[str, str] | None:
     remedy = f"replace it, which keeps its old data: {repair_command(view, host.name)}"
     if not may_interrupt(view, host):
         return "spec.hostRepair.rebuild is not set", remedy
-    counted = [host.treatment] if host.treatment.asked else view.state.treatments.values()
+    counted = [host.treatment] if is_asked(view, host) else view.state.treatments.values()
     if any(abs(view.now - each.steps[REPLACE_MEMBER]) < DAY for each in counted if REPLACE_MEMBER in each.steps):
         return "one was replaced less than a day ago", f"check the disk, then {remedy}"
     return None

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 from sealcluster.core.activities import Activity
 from sealcluster.core.host_view import HostView
+from sealcluster.core.permits import UPKEEP
 from sealcluster.core.symptoms import Part, Symptom
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import is_stopping
@@ -42,8 +43,8 @@ def diagnoses(view: ClusterView) -> tuple[Diagnosis, ...]:
 
 
 def _diagnose(view: ClusterView, host: HostView, true_time: float) -> Diagnosis | None:
-    """Return the first cause on a host. A host that is busy, or that does not answer, is not judged."""
-    if host.facts is None or host.activities:
+    """Return the first cause on a host. One that is out of service, or that does not answer, is not judged."""
+    if host.facts is None or not UPKEEP.allows(host):
         return None
     found = own_symptoms(view, host)
     offset = view.clock_of(host) - true_time
@@ -55,7 +56,10 @@ def _diagnose(view: ClusterView, host: HostView, true_time: float) -> Diagnosis 
 
 
 def own_symptoms(view: ClusterView, host: HostView) -> list[Symptom]:
-    """Return the host's symptoms, without a missing pod network for which the API or the network's DaemonSet is to blame."""
+    """Return the host's symptoms, without those for which our own work, the API or the network's DaemonSet is to blame."""
+    if host.activities:  # an update, a move or a repair stops the kubelet and the static pods on purpose
+        stopped = {unit for unit, state in host.facts.units.items() if state == "inactive"} if host.facts else set()
+        return [symptom for symptom in host.symptoms if symptom.part in (Part.DISK, Part.UNIT, Part.POD) and symptom.subject not in stopped]
     lacks_agent = not view.cluster.reachable or host.name in view.network.without_agent
     return [symptom for symptom in host.symptoms if symptom.part is not Part.POD_NETWORK or not lacks_agent]
 

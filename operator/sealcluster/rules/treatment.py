@@ -12,10 +12,11 @@ from sealcluster.core.host_view import BOOT_TIME, HostView
 from sealcluster.core.objects import short_list
 from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, Problem, Stops
-from sealcluster.core.symptoms import Part, Symptom
+from sealcluster.core.symptoms import REPAIRABLE, Part, Symptom
 from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
 from sealcluster.rules.commands import repair_command
+from sealcluster.rules.diagnosis import own_symptoms
 from sealcluster.rules.disruption import reason_to_keep_quorum
 from sealcluster.rules.names import running_job
 from sealcluster.rules.power.repair import HOSTS_PER_FAILURE, REPAIR_LASTS
@@ -29,18 +30,24 @@ RECORDING = UPKEEP.also_during(*(activity for activity in Activity if activity i
 BOOTED = ActionType("booted", "record the end of its reboot", Stops.NOTHING, permit=RECORDING)
 
 CONFIRMED = 60.0
-"""Seconds for which a host must have failed its tests before the first step."""
+"""Seconds for which a host must have failed its tests before each step."""
 PATIENCE = {RESTART.name: 60.0, BOOTED.name: 120.0}
 """Seconds that a host gets to recover after each of these."""
 BETWEEN_RESTARTS = 300.0
 BETWEEN_FUTILE_RESTARTS = 3600.0
-REPAIRABLE = (Part.UNIT, Part.POD, Part.POD_NETWORK)
-"""The parts that the ladder treats. Static pods crash for causes that survive it, and a bad disk may not survive a reboot."""
+REQUEST = "request"
+REQUEST_LASTS = 3600.0
+"""A person's request is recorded like a step, and allows interruptions for so many seconds. A later fault needs another one."""
+
+
+def is_asked(view: ClusterView, host: HostView) -> bool:
+    """Return True while a person's request for this host holds."""
+    return host.treatment.asked and abs(view.now - host.treatment.steps.get(REQUEST, view.now)) < REQUEST_LASTS
 
 
 def may_interrupt(view: ClusterView, host: HostView) -> bool:
     """Return True if the spec or a person allows the repairs that interrupt this host."""
-    return host.treatment.asked or (view.spec.host_repair is not None and bool(view.spec.host_repair.rebuild))
+    return is_asked(view, host) or (view.spec.host_repair is not None and bool(view.spec.host_repair.rebuild))
 
 
 def job_of(step: str) -> str:
@@ -53,13 +60,19 @@ def restart_digest(steps: Mapping[str, float]) -> str:
     return digest(str(steps.get(RESTART.name)))
 
 
-def next_step(view: ClusterView, host: HostView, symptom: Symptom, sick: list[str]) -> Action | Problem | None:
-    """Return the host's next repair, or why a person is needed. `symptom` is its first cause, and `sick` names all sick hosts."""
+def repairable(view: ClusterView, host: HostView) -> list[Symptom]:
+    """Return the symptoms that the ladder treats, the cause first."""
+    return [symptom for symptom in own_symptoms(view, host) if symptom.part in REPAIRABLE]
+
+
+def next_step(view: ClusterView, host: HostView, cause: Symptom, sick: list[str]) -> Action | Problem | None:
+    """Return the host's next repair, or why a person is needed. `cause` is its diagnosis, and `sick` names all sick hosts."""
     assert host.facts is not None
-    if symptom.part in (Part.DISK, Part.RESOLVER):
-        return _needs_person(host, symptom, "SealCluster does not repair that")
+    if cause.part in (Part.DISK, Part.RESOLVER):  # a bad disk may not survive a reboot
+        return _needs_person(host, cause, "SealCluster does not repair that")
+    symptom = next(iter(repairable(view, host)), None)
     # Drift repair starts a unit that somebody has stopped. A restarted kubelet would register a deleted Node again.
-    if symptom.part not in REPAIRABLE or host.facts.units.get(symptom.subject) == "inactive" or host.node_missing:
+    if symptom is None or host.facts.units.get(symptom.subject) == "inactive" or host.node_missing:
         return None
     is_recovering = any(_age(view, host, step) - host.facts_age < seconds for step, seconds in PATIENCE.items())
     if is_recovering or running_job(host, job_of(RESTART.name)):
@@ -69,14 +82,14 @@ def next_step(view: ClusterView, host: HostView, symptom: Symptom, sick: list[st
     pause = BETWEEN_FUTILE_RESTARTS if host.done(job_of(RESTART.name)) else BETWEEN_RESTARTS
     if host.treatment.cause != symptom.subject or not has_arrived or _age(view, host, RESTART.name) >= pause:
         return _restart(view, host, symptom, sick)
-    if view.observed_for < CONFIRMED:
+    if host.steady_for < CONFIRMED:
         return _waiting(host, symptom, f"more tests of {host.name}")
     return _interruption(view, host, symptom, sick)
 
 
 def _restart(view: ClusterView, host: HostView, symptom: Symptom, sick: list[str]) -> Action | Problem:
     """Return the first step, which interrupts no pod."""
-    if not host.treatment.asked:
+    if not is_asked(view, host):
         if host.steady_for < CONFIRMED:
             return _waiting(host, symptom, f"more tests of {host.name}")
         if len(sick) > max(1, len(view.desired) // 2):
@@ -92,31 +105,38 @@ def _interruption(view: ClusterView, host: HostView, symptom: Symptom, sick: lis
     if _age(view, host, REBUILD.name) < REPAIR_LASTS:
         return _needs_person(host, symptom, "a restart, a reboot and a rebuild were tried within 24 hours", command)
     step = REBUILD if _age(view, host, REBOOT.name) < REPAIR_LASTS else REBOOT
-    if obstacle := _obstacle(view, host, step):
+    if obstacle := _obstacle(view, host, needs_images=step is REBUILD or symptom.part is Part.POD):
         return _needs_person(host, symptom, f"it gets no {step.name}, because {obstacle}")
     if not may_interrupt(view, host):
         return _needs_person(host, symptom, "a restart has not helped, and spec.hostRepair.rebuild is not set", command)
+    if host.activities and not is_asked(view, host):
+        return _needs_person(host, symptom, "a restart has not helped, and its update or its move may be the cause", command)
     failing = [each.name for each in view.desired if each.name in sick or _is_out(view, each)]
-    if len(failing) > max(1, len(view.desired) // HOSTS_PER_FAILURE) and not host.treatment.asked:
+    if len(failing) > max(1, len(view.desired) // HOSTS_PER_FAILURE) and not is_asked(view, host):
         return _needs_person(host, symptom, _together(failing), command)
+    if booting := next((each.name for each in view.desired if each.treatment.boot_id), ""):
+        return _waiting(host, symptom, f"{booting} to boot")
     return Action(PHASE, step, host.name, why=symptom.text, gated=view.has_ready_node(host))
 
 
-def _obstacle(view: ClusterView, host: HostView, step: ActionType) -> str:
+def _obstacle(view: ClusterView, host: HostView, *, needs_images: bool) -> str:
     """Return why the host might not come back from this step; empty if nothing speaks against it."""
+    if host.treatment.running:
+        return "its etcd member is being replaced"
     if not view.cluster.reachable and not host.is_control_plane:
         return "its pods could not start again while no API server answers"
     if view.inside and reason_to_keep_quorum(view, host):
         return "the operator needs its etcd member; run `sealcluster take-back` first"
     registries = (each.facts for each in (*view.registry_hosts, *view.registry_copies) if each.facts is not None)
-    if step is REBUILD and not any(facts.units.get("registry") == "active" and not facts.registry_empty for facts in registries):
+    if needs_images and not any(facts.units.get("registry") == "active" and not facts.registry_empty for facts in registries):
         return "no registry could give it its images again"
     return ""
 
 
 def _is_out(view: ClusterView, host: HostView) -> bool:
     """Return True for a joined host that does not work, unless a person has set it aside."""
-    is_down = host.error is not None or Activity.REPAIR in host.activities or not view.has_ready_node(host)
+    is_unready = view.cluster.reachable and not view.has_ready_node(host)
+    is_down = host.error is not None or Activity.REPAIR in host.activities or is_unready
     return is_down and view.joined(host) and not host.set_aside
 
 

@@ -108,12 +108,16 @@ def closed_window(view: ClusterView, phase: str) -> Problem | None:
 
 
 def reason_to_await_network(view: ClusterView) -> Wait | None:
-    """Return the wait for the pod network, or None if the next update need not wait for it.
+    """Return the wait for the pod network or for an updated host that starts no pod, or None if the next update may begin.
 
     A network that was broken before this rollout holds nothing up, because the rollout may be what mends it.
     """
     if view.network.doubt:
         return waits.for_time("the pod network to be checked")
-    if view.network.faults and view.state.network_worked_before == plan_digest(view):
-        return waits.for_person(f"the pod network, which worked before the last update: {view.network.fault}")
-    return None
+    failing = {host.name for host in view.desired if host.facts and host.facts.pod_failure and not host.activities}
+    broken = sorted(failing - view.updates.outdated - view.updates.unconfigured)
+    if not (view.network.faults or broken) or view.state.network_worked_before != plan_digest(view):
+        return None
+    if broken:
+        return waits.for_health(f"a pod to start on {broken[0]}", broken[0])
+    return waits.for_person(f"the pod network, which worked before the last update: {view.network.fault}")

@@ -12,8 +12,9 @@ containerd config dump >in/settings 2>in/error || fail "$doing: its configuratio
 data=$(sed -n "s/^root = [\"']\(\/..*\)[\"']\$/\1/p" in/settings)
 [ -n "$data" ] || fail "$doing: its configuration names no root directory"
 ! grep -q -s -x -F -e "${data#/}" "$S/foreign" || fail "$doing: $data was in use before the host joined, so it is not SealCluster's to delete"
-for space in "$R$data"/io.containerd.runtime.v2.task/*; do
-	[ ! -d "$space" ] || [ "${space##*/}" = k8s.io ] || fail "$doing: $data also has the containers of ${space##*/}"
+# A containerd that does not answer shows only the namespaces that have ever run a container.
+for space in $(timeout 10 ctr namespaces list -q 2>/dev/null; ls "$R$data/io.containerd.runtime.v2.task" 2>/dev/null); do
+	[ "$space" = k8s.io ] || fail "$doing: $data also has the containers of $space"
 done
 
 # From here on, the job ends with a reboot and counts as done whatever fails, so that a host is not stopped again and again.
