@@ -129,6 +129,8 @@ class Machine:
     """True: /etc/hosts is rewritten at every boot, for example by cloud-init."""
     bridge: tuple[tuple[int, int], str] = ((0, 0), "")
     """Address of the pods' bridge, and the boot and era in which it was created."""
+    destroyed: bool = False
+    """True: it does not finish a reboot that is under way."""
     broken_reboots: bool = False
     """True: enabled units do not start at boot."""
     installing: bool = False

@@ -171,4 +171,5 @@ class Model:
 
     async def _boot_later(self, machine: Machine, seconds: float) -> None:
         await asyncio.sleep(seconds)
-        self.power_on(machine)
+        if not machine.destroyed:
+            self.power_on(machine)

@@ -51,6 +51,7 @@ async def lose_host(admin: Administrator) -> None:
         return
     name = admin.rng.choice(names)
     admin.lost.add(name)
+    admin.model.machine(name).destroyed = True
     admin.model.power_off(admin.model.machine(name))
     vars(admin.sim.bmcs.of(name)).update(obeys=False, boots=False, hangs_at=0)
     if admin.rng.random() < 0.5:
