@@ -1,13 +1,11 @@
 """A task for the operating system, with a reboot: one drain per host. The same for a changed file of an image. Then a host is set aside, switched off and
 taken back."""
 
-import threading
-from contextlib import contextmanager
-
 import pytest
 import yaml
 
 from labkit.cluster import Cluster
+from labkit.firmware import firmware
 from labkit.product import wait_for
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
@@ -18,27 +16,6 @@ echo "$(kubectl get node "$(hostname)" -o 'jsonpath={.spec.unschedulable}' 2>/de
 touch /run/reboot-required
 """
 QUIET = {"path": "etc/config.toml.tmpl", "strategy": "append", "data": '[debug]\n  level = "warn"\n'}
-
-
-@contextmanager
-def firmware(lab, fault):
-    """Boots machines that have shut themselves down, as a computer does on a reboot. Yields their names, in order."""
-    booted, end = [], threading.Event()
-
-    def run():
-        while not end.wait(0.5):
-            for name, machine in lab.machines.items():
-                if machine.status == "stopped":
-                    fault.power_on(lab, machine)
-                    booted.append(name)
-
-    thread = threading.Thread(target=run)
-    thread.start()
-    try:
-        yield booted
-    finally:
-        end.set()
-        thread.join()
 
 
 def test_a_task_with_a_reboot_drains_each_host_once(site, fault):

@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from labkit.firmware import firmware
 from labkit.product import IMAGES, wait_for
 from labkit.sickness import FAULTS, assert_a_pod_starts, assert_named, repairs, run
 from labkit.traffic import ApiClient
@@ -44,7 +45,8 @@ def here(module_managed):
     managed.ready(seconds=900)
     managed.cluster().kubectl("label", "namespace", "default", "pod-security.kubernetes.io/enforce=restricted")
     managed.cluster().kubectl("create", "-f", "-", stdin=json.dumps(DENY_ALL))
-    return managed
+    with firmware(managed.site.lab, faults):
+        yield managed
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -7,6 +7,7 @@ import os
 import resource
 import subprocess
 import uuid
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -111,6 +112,10 @@ def start(layout: Layout, record: MachineRecord, subnet: ipaddress.IPv4Network) 
 def stop(layout: Layout, record: MachineRecord) -> None:
     """Kills a machine, as a power cut does. Keeps its disk, unmounted. Does nothing if the machine is off."""
     resume(layout, record)
+    # With cgroup v1, a runc that was interrupted inside the machine may have left a process frozen, which cannot die.
+    for state in Path("/sys/fs/cgroup/freezer", layout.cgroup, record.name).glob("system.slice/*.scope/freezer.state"):
+        with suppress(OSError):  # its container has just ended
+            state.write_text("THAWED")
     if (layout.runc / record.name).exists():
         run(*_runc(layout), "delete", "--force", record.name, lab=layout.lab)
     network.disconnect(layout, record.index)
