@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from sampling import rotating
 from sealcluster.api import REPAIR_ANNOTATION, RequestState
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.conditions import Reason
@@ -135,7 +136,7 @@ def test_a_request_does_not_cost_etcd_its_quorum():
 
 
 @pytest.mark.parametrize("side", ["before", "after"])
-@pytest.mark.parametrize("effect", range(2, 10))
+@pytest.mark.parametrize("effect", rotating(range(2, 10)))
 def test_an_operator_that_dies_at_any_effect_repeats_no_interruption(effect, side):
     async def scenario(sim):
         await sim.settled()

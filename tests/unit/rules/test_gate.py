@@ -7,7 +7,7 @@ import pytest
 from sealcluster.core.activities import Activity
 from sealcluster.core.permits import CLUSTER_WORK, HOST_WORK, UPKEEP, Input, Permit
 from sealcluster.core.plan import Action, ActionType, Hold, PhasePlan, Problem, Stops
-from sealcluster.core.state import Cause, EncryptionRecord, Outage, RestoreRecord, RotationRecord, Step
+from sealcluster.core.state import Cause, EncryptionRecord, Outage, RestoreRecord, RotationRecord, Step, Treatment
 from sealcluster.rules import waits
 from sealcluster.rules.gate import Gate
 from unit.core.views import running_view
@@ -40,6 +40,7 @@ BUSY = {
     Activity.REMOVAL: lambda: with_host(entry={"leaving": True}),
     Activity.MOVE: lambda: with_host(entry={"moved_from": "10.9.9.9"}),
     Activity.UPDATE: lambda: with_host(entry={"drained": "a boot ID"}),
+    Activity.REPAIR: lambda: with_host(treatment=Treatment(running="reboot")),
 }
 
 
