@@ -14,7 +14,7 @@ PAIRS = list(combinations(sorted(OPERATIONS), 2))
 NEED_IMAGES = {
     *("add-on", "add-on-value", "removed-add-on", "deleted-workload", "entry", "packed-images", "image-user", "no-image-users"),
     *("task", "dropped-gate", "tuned-etcd", "mistuned-etcd", "new-recipe", "storage", "local-volume", "lost-workloads"),
-    *("closed-tunnel", "no-forwarding", "deleted-network", "damaged-copy", "broken-entry", "independence"),
+    *("closed-tunnel", "no-forwarding", "deleted-network", "damaged-copy", "damaged-member", "broken-entry", "independence"),
 }
 """An adopted cluster has no images at first, so these never meet its conversion."""
 

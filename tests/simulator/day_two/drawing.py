@@ -49,7 +49,10 @@ def why_incompatible(one: str, other: str) -> str:
 
 @cache
 def _pairs() -> list[tuple[str, str]]:
-    pairs = [pair for pair in combinations(sorted(OPERATIONS), 2) if not why_incompatible(*pair)]
+    """Return the compatible pairs, without those that the set-up of another pair brings anyway."""
+    compatible = [pair for pair in combinations(sorted(OPERATIONS), 2) if not why_incompatible(*pair)]
+    implied = {other for pair in compatible for other in combinations(sorted(with_set_ups(pair)), 2) if other != pair}
+    pairs = [pair for pair in compatible if pair not in implied]
     random.Random("pairs").shuffle(pairs)
     return pairs
 
