@@ -14,6 +14,7 @@ from sealcluster.phases.base import Context
 from sealcluster.render.kubeadm.documents import render_cluster, render_init
 from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, has_trial, node_inputs, patches
 from sealcluster.rules.kubelet_settings import kubelet_patches, own_field, states_to_delete
+from sealcluster.rules.rollout.refusals import has_refused_predecessor
 
 
 async def configure(context: Context, view: ClusterView, host: HostView) -> None:
@@ -22,6 +23,10 @@ async def configure(context: Context, view: ClusterView, host: HostView) -> None
     Raises TerminalError if its API server refuses the spec's files, its etcd the flags, or its kubelet the settings.
     """
     job = Job(SETTINGS_JOB, view.updates.settings_of(host), _operation(view, host), timeout=900)
+    if has_refused_predecessor(view, host):
+        cause, remedy = _refusal_of_control_plane(view, host)
+        text = f"{cause}; its log is in /var/lib/sealcluster/jobs on the host"
+        raise TerminalError(text, reason=Reason.SETTINGS_FAILED, host=host.name, step=SETTINGS_JOB, exit_code=FILES_REFUSED, remedy=remedy)
     try:
         await context.executor.run(host.name, job, reason=Reason.SETTINGS_FAILED)
     except JobFailed as error:

@@ -9,6 +9,8 @@ from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 
 _SHARED_KUBELET_SETTINGS = "spec.kubeadm.kubelet"
+_JUST_STARTED = 120.0
+"""Seconds for which an operator counts as new. Its own retry of a refusal comes later."""
 
 
 def is_refusal(failure: Failure) -> bool:
@@ -20,6 +22,16 @@ def has_refused(view: ClusterView, host: HostView) -> bool:
     """Return True if the host has refused the spec's settings. Other settings for it, or a request to retry, end that."""
     has_failed = any(is_refusal(failure) and failure.problem.host == host.name for failure in view.failures.values())
     return has_failed and has_tried_settings(view, host)
+
+
+def has_refused_predecessor(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host's control plane has refused the spec's settings to the former operator inside the cluster.
+
+    The trial may have cost that operator its Lease. If each new one tried again at once, the API would never stay up.
+    """
+    if not view.inside or host.facts is None or not has_tried_settings(view, host):
+        return False
+    return host.facts.journal[SETTINGS_JOB].rc == FILES_REFUSED and view.observed_for < _JUST_STARTED
 
 
 def has_tried_settings(view: ClusterView, host: HostView) -> bool:
