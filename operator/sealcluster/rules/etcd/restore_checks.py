@@ -238,9 +238,9 @@ def lost_quorum_problems(view: ClusterView, patience: float = LOST_AFTER) -> tup
 def second_cluster_problems(view: ClusterView) -> tuple[Problem, ...]:
     """Return a problem if some control-plane hosts run another etcd cluster than the rest.
 
-    Hosts that leave do not count, because they are cleaned anyway.
+    Hosts that leave do not count, because they are cleaned anyway. Nor does one whose member is being replaced.
     """
-    foreign = (host for host in view.control_plane if host.name in foreign_members(view))
+    foreign = (host for host in view.control_plane if host.name in foreign_members(view) and not host.treatment.member)
     names = ", ".join(host.name for host in foreign if view.joined(host))
     if not names:
         return ()
