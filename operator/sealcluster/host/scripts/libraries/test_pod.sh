@@ -64,3 +64,11 @@ leaked_addresses() {
 		esac
 	done
 }
+
+# sandboxes_that_mount <directory of the host>: prints their IDs. The network's pod fills the CNI's directories when it starts in a new sandbox.
+sandboxes_that_mount() {
+	for container in $(cri 10 ps -a -q); do
+		cri 10 inspect "$container" >in/container 2>/dev/null || continue
+		! grep -q -F -e "\"hostPath\": \"$1\"" -e "\"hostPath\": \"$1/\"" in/container || sed -n 's/^ *"sandboxID": "\([0-9a-f]*\)".*/\1/p' in/container
+	done | sort -u
+}

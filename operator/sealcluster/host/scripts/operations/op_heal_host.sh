@@ -87,14 +87,6 @@ restore_kubelet_files() {
 	is_intact "$R/var/lib/kubelet/config.yaml" KubeletConfiguration || restore_kubelet_settings
 }
 
-# The network's pod writes its configuration and its plugin when it starts in a new sandbox.
-restart_network_pod() {
-	for container in $(cri 10 ps -a -q); do
-		cri 10 inspect "$container" >in/container && grep -q -E '"hostPath": "/etc/cni/net\.d/?"' in/container || continue
-		sed -n 's/^ *"sandboxID": "\([0-9a-f]*\)".*/\1/p' in/container
-	done | sort -u | while read -r pod; do cri 60 stopp "$pod" || exit; done
-}
-
 restore_binaries bin /usr/bin
 restore_binaries cri/bin /usr/bin
 restore_binaries cni/bin /opt/cni/bin
@@ -115,5 +107,5 @@ if [ -s in/leaked ]; then
 	printf 'freeing %s leaked pod addresses\n' "$(wc -l <in/leaked)"
 	xargs rm -f <in/leaked
 else
-	restart_network_pod
+	for pod in $(sandboxes_that_mount /etc/cni/net.d); do cri 60 stopp "$pod" || exit; done
 fi

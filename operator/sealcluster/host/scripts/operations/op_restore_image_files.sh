@@ -1,13 +1,11 @@
 # Installs files of the image again that are missing or empty, and programs that are not executable. Anything else at these paths stays.
+# Uses: test_pod
 # Inputs: scripts plugins in/list
 
 # The pod network has put its own plugin into the same folder, with an init container. That runs again only in a new sandbox.
 restart_installers_of_plugins() {
-	for container in $(crictl ps -a -q); do
-		crictl inspect "$container" >in/container 2>/dev/null && grep -q -F "\"hostPath\": \"$plugins\"" in/container || continue
-		sed -n 's/^ *"sandboxID": "\([0-9a-f]*\)".*/\1/p' in/container
-	done | sort -u | while read -r pod; do
-		crictl stopp "$pod" || printf 'the pod with the sandbox %s does not stop, so its network plugin may still be missing\n' "$pod"
+	for pod in $(sandboxes_that_mount "$plugins"); do
+		cri 60 stopp "$pod" || printf 'the pod with the sandbox %s does not stop, so its network plugin may still be missing\n' "$pod"
 	done
 }
 
