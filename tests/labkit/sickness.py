@@ -49,19 +49,29 @@ _LEAK = "for n in $(seq 2 254); do [ -e $net.$n ] || { printf '%064x\\r\\neth0' 
 _BOLT = "/var/lib/containerd/io.containerd.metadata.v1.bolt/meta.db"
 FAULTS = {
     "hung-containerd": _hang("containerd"),
+    # Like kubernetes/kubernetes#75846.
     "hung-kubelet": _hang("kubelet"),
     "empty-kubelet-conf": _crash("kubelet", ": >/etc/kubernetes/kubelet.conf", "kubeconfig|configuration"),
+    # Like kubernetes/kubernetes#73779, where the file is missing.
     "empty-kubelet-config": _crash("kubelet", ": >/var/lib/kubelet/config.yaml", "config.yaml"),
+    # Like kubernetes/kubernetes#34956, with another file name.
     "empty-client-certificate": _crash("kubelet", ": >/var/lib/kubelet/pki/kubelet-client-current.pem", "kubeconfig|cert"),
+    # Like kubernetes/kubernetes#54022, on a new host.
     "missing-ca": _crash("kubelet", "rm /etc/kubernetes/pki/ca.crt", "ca.crt"),
+    # Like confidential-containers/operator#305, where an edit has broken the file.
     "zeroed-containerd-config": _crash("containerd", "head -c 900 /dev/zero >/etc/containerd/config.toml", "toml|TOML"),
+    # Like kubernetes/kubernetes#84783.
     "damaged-checkpoint": _crash("kubelet", "echo '{\"pol' >/var/lib/kubelet/cpu_manager_state", "checkpoint"),
     "damaged-containerd-database": _crash("containerd", f"dd if=/dev/urandom of={_BOLT} bs=4096 count=8 conv=notrunc", "database|bolt"),
     "damaged-runc": Fault(_cut_off("/usr/bin/runc"), "a pod cannot start: .*runc", FIVE_MINUTES),
+    # Like cilium/cilium#29461.
     "damaged-cni-plugin": Fault(_cut_off("/opt/cni/bin/portmap"), "a pod gets no network: .*portmap", FIVE_MINUTES),
     "leaked-addresses": Fault(f"{_SUBNET}; cd /var/lib/cni/networks/cbr0 && {_LEAK}", "a pod gets no network: .*no IP addr", FIVE_MINUTES),
+    # Like kubernetes/kubernetes#70202.
     "missing-subnet-env": Fault("rm /run/flannel/subnet.env", ".*subnet.env"),
+    # Like containerd/containerd#11209.
     "missing-cni-configuration": Fault("rm /etc/cni/net.d/*", ".*cni plugin not initialized"),
+    # Like coredns/deployment#87.
     "wrong-bridge-address": Fault(
         "ip -4 address flush dev cni0 && ip address add 100.127.0.1/24 dev cni0", "a pod gets no network: .*cni0", FIVE_MINUTES
     ),
