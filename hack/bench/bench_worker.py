@@ -1,7 +1,7 @@
-"""The scenario `worker` of `make bench`: how long one more worker takes, beside the build `576c959d`.
+"""The scenario `worker` of `make bench`: how long one more worker takes, beside 0.1.0.
 
-That build creates a cluster of 3+2. Then its operator and that of the work tree take turns in adding a fresh machine. The clock runs from
-`kubectl apply` until the Node is Ready. Before the first turn, the hosts get their copy of the cluster images, which `576c959d` does not make.
+That release creates a cluster of 3+2 with Flannel. Then its operator and that of the work tree take turns in adding a fresh machine. The clock runs from
+`kubectl apply` until a pod on it answers its readiness probe.
 """
 
 import json
@@ -12,13 +12,17 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from bench_idle import BASELINE
 from bench_line import ROOT, source_of
-from bench_start import BASELINE, make_copies, managed_lab, replace_operator
+from bench_start import make_copies, managed_lab, replace_operator
 
 from labkit.operator_process import Operator
-from labkit.product import IMAGES, Managed, wait_for
+from labkit.product import Managed, wait_for
+from sealab.mirror import FLANNEL
+from sealab.versions import KUBERNETES
 
 LAB = "bench-worker"
+IMAGES = (f"kubernetes:{KUBERNETES}", FLANNEL, "hello:v1")
 MASTERS, WORKERS = ["m1", "m2", "m3"], ["w1", "w2"]
 QUIET = 8.0
 """Seconds without a command to any machine. Periodic observations are further apart."""
@@ -45,14 +49,14 @@ def measure(runs: int, *, timeline: bool) -> dict[str, float]:
 
 def lines(figures: dict[str, float]) -> Iterator[str]:
     """Yields one line with the figures."""
-    times = f"{figures['product_s']:.1f} s, and {figures['baseline_s']:.1f} s with {BASELINE}"
-    yield f"one more worker: {times}; ratio {figures['ratio']:.2f} (target: 0.6)"
+    times = f"{figures['product_s']:.1f} s, and {figures['baseline_s']:.1f} s with 0.1.0"
+    yield f"one more worker: {times}; ratio {figures['ratio']:.2f}"
 
 
 def _create(managed: Managed) -> dict[str, Any]:
     """Lets the operator create the cluster, and returns its manifest."""
     managed.operator.start()
-    document = managed.site.document(MASTERS, WORKERS)
+    document = managed.site.document(MASTERS, WORKERS, images=IMAGES)
     managed.apply(document)
     managed.ready()
     make_copies(managed, MASTERS)
@@ -60,15 +64,16 @@ def _create(managed: Managed) -> dict[str, Any]:
 
 
 def _add_worker(managed: Managed, document: dict[str, Any], name: str, source: Path) -> float:
-    """Replaces the operator by that of this source, and returns the seconds in which it makes a Ready Node of this machine."""
+    """Replaces the operator by that of this source, and returns the seconds until a pod answers on this machine."""
     replace_operator(managed.operator, source)
     _until_quiet(managed.operator)
     cluster = managed.cluster()
     document["spec"]["hosts"].append(managed.site.row(name, "worker"))
+    spec = cluster.get("deployment", "hello")["spec"]["template"]["spec"] | {"nodeSelector": {"kubernetes.io/hostname": name}}
+    cluster.kubectl("create", "-f", "-", stdin=json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}))
     began = time.monotonic()
     managed.apply(document)
-    for goal in ("create", "condition=Ready"):
-        cluster.kubectl("wait", f"--for={goal}", f"node/{name}", "--timeout=300s", timeout=310)
+    cluster.kubectl("wait", "--for=condition=Ready", f"pod/{name}", "--timeout=300s", timeout=310)
     seconds = time.monotonic() - began
     managed.ready()
     return seconds
