@@ -21,7 +21,7 @@ from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.distribute_rootfs import EXCHANGE_JOB, common_layers, rootfs_ready
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.names import PULL_CONTAINER_IMAGES
-from sealcluster.rules.pull_container_images import PULL, PULL_JOB, pull_digest, pull_op, pulled
+from sealcluster.rules.pull_container_images import PULL, PULL_JOB, network_images, pull_digest, pull_op, pulled, registry_name
 
 REFRESH = ActionType("refresh", "pull changed container images again", Stops.NOTHING)
 REFRESH_JOB = "refresh-images"
@@ -89,23 +89,15 @@ def _pull_job(view: ClusterView, host: HostView) -> Job:
         op = replace(op, role="first")  # it pulls the add-ons while it waits for its control plane
     has_exchanged = host.facts is not None and EXCHANGE_JOB in host.facts.journal
     if has_exchanged and not view.joined(host):
-        network_images = []
-        for image in view.images_for(host):
-            if view.is_pod_network(image):
-                network_images += [f"{_registry_address(view)}/{name}:{tag}" for name, tag in image.registry.tags()]
-        op = replace(op, layers=common_layers(view, host), optional=tuple(network_images))
+        op = replace(op, layers=common_layers(view, host), optional=network_images(view, host))
     return Job(PULL_JOB, pull_digest(view, host), op, timeout=1200)
 
 
 def _refresh_job(view: ClusterView) -> Job:
     """Return the job that pulls the moved tags again."""
     moved = _moved_tags(view)
-    op = RefreshImages(_registry_address(view), tuple(moved))
+    op = RefreshImages(registry_name(view), tuple(moved))
     return Job(REFRESH_JOB, digest_items(moved.items()), op, timeout=1200)
-
-
-def _registry_address(view: ClusterView) -> str:
-    return f"{view.spec.registry.domain}:{view.spec.registry.port}"
 
 
 def _moved_tags(view: ClusterView) -> dict[str, str]:

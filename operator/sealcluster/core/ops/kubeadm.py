@@ -85,10 +85,13 @@ class KubeadmJoin(Op):
     patches: str = ""
     kubelet: KubeletPatches = KubeletPatches()
     """Both as in `KubeadmInit`."""
+    network_images: tuple[str, ...] = ()
+    """Container images to pull beside the join."""
 
     def inputs(self) -> Inputs:
-        own: dict[str, Value] = dict(zip(("own_address", "api_name", "api_port"), self.own_api, strict=True))
-        inputs = Inputs({"role": self.role, "server": self.server, "hardened": self.hardened, "patches": self.patches, **own})
+        values: dict[str, Value] = dict(zip(("own_address", "api_name", "api_port"), self.own_api, strict=True))
+        values |= {"role": self.role, "server": self.server, "hardened": self.hardened, "patches": self.patches}
+        inputs = Inputs(values | {"network_images": self.network_images})
         self.kubelet.put_into(inputs).put("in/config", self.config)
         return inputs.put(DISCOVERY_FILE, self.discovery).put("in/remove", "").put_files(self.files)
 

@@ -17,6 +17,7 @@ from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs
 from sealcluster.rules.kubelet_settings import kubelet_patches, patched_node_inputs
 from sealcluster.rules.load_balancer import HAPROXY, balancer, balancer_files
 from sealcluster.rules.names import JOIN_TIMEOUT, digest_role
+from sealcluster.rules.pull_container_images import network_images
 
 RESET = ActionType("reset", "clean up after the failed join", Stops.NOTHING)
 
@@ -24,6 +25,8 @@ TOKEN_TTL = 1800.0
 """Seconds for which a bootstrap token is valid: one join, with room for a slow host."""
 LOCAL_API_SERVER_MINOR = 33
 """Since v1.33, kubeadm lets kubelet on a joining control-plane host use that host's own API server."""
+MAX_NETWORK_IMAGES = 2
+"""A pod network with more container images than an agent and a plugin has some that not every host runs. Those are left to the kubelet."""
 
 
 async def join(context: Context, view: ClusterView, host: HostView) -> None:
@@ -65,6 +68,7 @@ def _join_operation(view: ClusterView, host: HostView, discovery: Discovery) -> 
         files = balancer_files(view, host)
         if balancer(view, host) == HAPROXY:  # until lvscare runs, packets to its address would leave the host
             local_api_address = "127.0.0.1"
+    images = network_images(view, host)
     return KubeadmJoin(
         config=config.encode(),
         role=role,
@@ -75,6 +79,7 @@ def _join_operation(view: ClusterView, host: HostView, discovery: Discovery) -> 
         own_api=(local_api_address, inputs.endpoint_domain, inputs.endpoint_port),
         patches=patches_directory(inputs, init=False),
         kubelet=kubelet_patches(view, host),
+        network_images=images if len(images) <= MAX_NETWORK_IMAGES else (),
     )
 
 

@@ -74,8 +74,9 @@ write_hosts() (
 	fi
 )
 
-# point_api_at <name> <address>: changes our entry for the API in /etc/hosts, and in the copy that kubelet's start restores.
+# point_api_at <name> <addresses>: replaces our entries for the API in /etc/hosts, and in the copy that kubelet's start restores.
 point_api_at() (
-	cd "$S/hosts" && awk -v name="$1" -v address="$2" '$2 == name { $1 = address } { print }' in/block >in/new && mv in/new in/block &&
-		write_hosts ""
+	cd "$S/hosts" || exit
+	awk -v name="$1" -v addresses="$2" '$2 != name { print; next }
+		!replaced++ { for (i = 1; i <= split(addresses, list); i++) print list[i], name }' in/block >in/new && mv in/new in/block && write_hosts ""
 )

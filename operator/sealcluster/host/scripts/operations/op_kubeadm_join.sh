@@ -1,6 +1,6 @@
 # Runs `kubeadm join` on a worker or a control-plane host.
-# Uses: kubeadm managed hosts api_server_files
-# Inputs: role server hardened own_address api_name api_port patches in/config in/discovery in/files in/remove in/patch-defaults in/patch-host
+# Uses: kubeadm managed hosts images api_server_files
+# Inputs: role server hardened own_address api_name api_port network_images patches in/config in/discovery in/files in/remove in/patch-defaults in/patch-host
 
 # Moves the certificate and the key from kubelet.conf to where kubelet renews them. With them, kubelet registers its Node as soon as an API server
 # answers. Otherwise it would first ask for a certificate, with growing delays while the host's own API server starts.
@@ -20,27 +20,46 @@ rotated_kubelet_conf() {
 # past_own_address <command>...: kubelet and kube-proxy keep their first connections, so they get the host's own load balancer or API server from
 # their start. Neither runs before kubelet does, so the command alone sees /etc/hosts as it was.
 past_own_address() {
-	leader=$(awk -v name="$api_name" '$2 == name { print $1 }' "$S/hosts/in/block") && cp -p "$R/etc/hosts" in/hosts.before &&
-		point_api_at "$api_name" "$own_address" || fail "joining: writing /etc/hosts failed: the disk may be full"
+	leader=$(awk -v name="$api_name" '$2 == name { print $1; exit }' "$S/hosts/in/block")
+	addresses=$own_address relay=''
+	[ "$role" != worker ] || start_relay
+	cp -p "$R/etc/hosts" in/hosts.before && point_api_at "$api_name" "$addresses" || fail "$cannot_write_hosts"
 	[ "$role" != worker ] || await_balancer &
-	fallback=$!
+	awaiting=$!
 	# shellcheck disable=SC2016 # the inner shell expands them
-	unshare --mount sh -c 'mount --bind in/hosts.before "$0" && exec "$@"' "$R/etc/hosts" "$@"
+	unshare --mount sh -c 'mount --bind in/hosts.before "$0" && exec "$@"' "$R/etc/hosts" "$@" && wait "$awaiting"
 	joined=$?
-	kill_tree "$fallback"
+	[ "$joined" = 0 ] || kill_tree "$awaiting"
+	[ -z "$relay" ] || kill "$relay" 2>/dev/null
 	return "$joined"
 }
 
-# A worker whose load balancer does not start joins through the control-plane host, and the status says what is wrong.
-# shellcheck disable=SC2016 # bash expands the words in single quotes, not this shell
-await_balancer() {
-	for _ in $(seq 20); do
-		sleep 1
-		! timeout 1 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$own_address" "$api_port" 2>/dev/null || return 0
+# Relays a second loopback address to the control-plane host. Clients try it when the load balancer refuses them, so the kubelet's first requests
+# succeed, and it does not back off. The relay's end breaks their connections, and they return through the load balancer. A host without it only joins later.
+start_relay() {
+	for proxy in /usr/lib/systemd/systemd-socket-proxyd /lib/systemd/systemd-socket-proxyd; do
+		[ -x "$R$proxy" ] || continue
+		systemd-socket-activate -l "$relay_address:$api_port" "$R$proxy" "$leader:$api_port" >/dev/null 2>&1 &
+		relay=$! addresses="$own_address $relay_address"
+		return
 	done
-	point_api_at "$api_name" "$leader"
 }
 
+# Leaves the API's name with one address. A worker whose load balancer does not start gets that of the control-plane host, and the status says what is wrong.
+# shellcheck disable=SC2016 # bash expands the words in single quotes, not this shell
+await_balancer() {
+	address=$leader
+	for _ in $(seq 40); do
+		sleep 0.5
+		timeout 1 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$own_address" "$api_port" 2>/dev/null && address=$own_address && break
+	done
+	point_api_at "$api_name" "$address" && cp "$S/hosts/in/block" in/block && update_pod_copies || fail "$cannot_write_hosts"
+}
+
+relay_address=127.0.0.2
+cannot_write_hosts="joining: writing /etc/hosts failed: the disk may be full"
+# Nothing waits for these pulls. The kubelet does what is left of them when the job ends.
+for image in $network_images; do pull "$image" >/dev/null 2>&1 & done
 put_all "$R" || fail "joining: writing the files of the static pods failed"
 put_kubelet_patches
 combine_patches
