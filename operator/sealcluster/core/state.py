@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, field, is_dataclass, replace
 from enum import StrEnum
-from typing import Any, TypeVar
+from functools import cache
+from typing import Any, TypeVar, cast, get_args, get_origin, get_type_hints
 
 from sealcluster.api.roles import SEALOS_ROLES
 from sealcluster.core.generation import Generation
@@ -578,42 +579,14 @@ class StateRecord(Record):
         if not isinstance(number := data.pop("format", 0), int) or number > FORMAT:
             raise ValueError("reading the state record: a newer release wrote it; run that release or a newer one")
         try:
-            return cls._from_json(data)
+            roles = {stored: str(role) for role, stored in SEALOS_ROLES.items()}
+            for entry in data.get("inventory", {}).values():
+                entry["roles"] = [roles[role] for role in entry.get("roles", ())]
+            return cast("StateRecord", _parse(cls, data))
         except (TypeError, AttributeError, KeyError) as error:
             raise ValueError(f"reading the state record: {error}") from error
 
-    @classmethod
-    def _from_json(cls, data: dict[str, Any]) -> StateRecord:
-        roles = {stored: str(role) for role, stored in SEALOS_ROLES.items()}
-        data["inventory"] = {
-            name: _parse(
-                InventoryEntry,
-                {**entry, "roles": tuple(roles[r] for r in entry.get("roles", ())), "clean": tuple(entry.get("clean", ()))},
-            )
-            for name, entry in data.get("inventory", {}).items()
-        }
-        data["earlier_generations"] = tuple(data.get("earlier_generations", ()))
-        images = {name: _parse(ImageRecord, image) for name, image in data.get("ran", {}).get("images", {}).items()}
-        data["ran"] = _parse(RanRecord, {**data.get("ran", {}), "images": images})
-        data["init"] = _parse(InitRecord, data.get("init", {}))
-        data["restore"] = _parse(RestoreRecord, data.get("restore", {}))
-        data["restore"] = replace(data["restore"], pending=tuple(data["restore"].pending))
-        data["served"] = {annotation: tuple(digests) for annotation, digests in data.get("served", {}).items()}
-        data["refusals"] = {annotation: _parse(Refusal, record) for annotation, record in data.get("refusals", {}).items()}
-        data["released"] = tuple(data.get("released", ()))
-        claims = data.get("lost_claims", {}).items()
-        data["lost_claims"] = {name: _parse(LostClaim, {**lost, "pods": tuple(lost.get("pods", ()))}) for name, lost in claims}
-        data["flag_check"] = _parse(FlagCheck, data.get("flag_check", {}))
-        data["rotation"] = _parse(RotationRecord, data.get("rotation", {}))
-        data["encryption"] = _parse(EncryptionRecord, data.get("encryption", {}))
-        of_images = ((ImageRecord, name) for name in ("images", "upgrade_path", "former_rootfs"))
-        of_hosts = ((FirstKey, "first_keys"), (BmcRecord, "bmcs"), (Outage, "outages"), (Treatment, "treatments"))
-        for kind, name in ((GuestRecord, "guests"), *of_hosts, *of_images):
-            data[name] = {key: _parse(kind, record) for key, record in data.get(name, {}).items()}
-        return _parse(cls, data)
 
-
-R = TypeVar("R", bound=Record)
 V = TypeVar("V")
 
 
@@ -621,17 +594,26 @@ def _without(values: Mapping[str, V], name: str) -> dict[str, V]:
     return {key: value for key, value in values.items() if key != name}
 
 
-def _parse(kind: type[R], data: Mapping[str, Any]) -> R:
-    known = _names(kind)
-    return kind(**{k: v for k, v in data.items() if k in known}, unknown={k: v for k, v in data.items() if k not in known})
+def _parse(kind: Any, value: Any) -> Any:
+    """Makes the records and tuples that a type has out of JSON. Everything else stays as it was stored."""
+    if get_origin(kind) is tuple:
+        return tuple(value)
+    if get_origin(kind) is Mapping:
+        item = get_args(kind)[1]
+        return {key: _parse(item, each) for key, each in value.items()} if is_dataclass(item) or get_origin(item) is tuple else value
+    if Record not in getattr(kind, "__bases__", ()):
+        return value
+    known = {name: _parse(_types(kind)[name], each) for name, each in value.items() if name in _types(kind)}
+    return kind(**known, unknown={name: each for name, each in value.items() if name not in known})
 
 
-def _names(kind: type[Record]) -> frozenset[str]:
-    """Names of the fields that are stored."""
-    return frozenset(f.name for f in fields(kind)) - {"unknown"}
+@cache
+def _types(kind: type) -> dict[str, Any]:
+    """Types of the fields that are stored."""
+    return {name: hint for name, hint in get_type_hints(kind).items() if name != "unknown"}
 
 
 def _fields(record: Record) -> dict[str, Any]:
     """What is stored of a record. Unlike `dataclasses.asdict`, it does not copy nested values."""
-    stored = {**record.unknown, **{name: getattr(record, name) for name in _names(type(record))}}
+    stored = {**record.unknown, **{name: getattr(record, name) for name in _types(cast("type", type(record)))}}
     return {name: value for name, value in stored.items() if value or name not in _ONLY_IF_SET}
