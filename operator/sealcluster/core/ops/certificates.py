@@ -22,9 +22,6 @@ class GenerateCSRs(Op):
     """kubeadm's InitConfiguration and ClusterConfiguration with the node's name and addresses."""
     authorities: tuple[File, ...] = field(repr=False)
 
-    def inputs(self) -> Inputs:
-        return Inputs({"root": self.root}).put("in/config", self.config).put_files(self.authorities)
-
 
 @operation(script="op_install_certificates", repeatable=True, secrets={}, unit="")
 class InstallCertificates(Op):
@@ -54,9 +51,6 @@ class RequestKubeletCertificates(Op):
     root: str
     """Root file system with the cluster's kubeadm."""
     config: bytes = field(repr=False)
-
-    def inputs(self) -> Inputs:
-        return Inputs({"root": self.root}).put("in/config", self.config)
 
 
 @operation(script="op_install_kubelet_certificates", repeatable=True, secrets={}, unit="")

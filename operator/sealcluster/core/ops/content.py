@@ -6,7 +6,7 @@ import base64
 from dataclasses import dataclass, field
 
 from sealcluster.core.ops.declaration import Op, operation, whole
-from sealcluster.core.ops.inputs import File, Inputs, Program, checked_path, tar_of, word, words
+from sealcluster.core.ops.inputs import File, Inputs, Program, Words, checked_path, tar_of, word, words
 
 PIECE = 1 << 20
 """Bytes of the pieces in which hosts exchange parts."""
@@ -29,9 +29,6 @@ class InstallRootfs(Op):
     files: tuple[File, ...] = ()
     """Paths relative to `root`."""
     keep_parts: bool = False
-
-    def inputs(self) -> Inputs:
-        return Inputs({"root": self.root, "parts": self.parts, "keep_parts": self.keep_parts}).put_files(self.files)
 
 
 @operation(script="op_fetch_parts", repeatable=True, secrets={"password": whole}, unit="")
@@ -171,10 +168,7 @@ class ReplaceDamaged(Op):
     """Delete these contents from the store if they are damaged. Good ones replace damaged blobs in the registry directory `root`."""
 
     root: str
-    digests: tuple[str, ...]
-
-    def inputs(self) -> Inputs:
-        return Inputs({"root": self.root, "digests": words(self.digests)})
+    digests: Words
 
 
 @operation(script="op_prune_registry", repeatable=True, secrets={}, unit="registry")
@@ -234,8 +228,5 @@ class RefreshImages(Op):
 
     registry: str
     """host:port of the cluster's registry."""
-    tags: tuple[str, ...]
+    tags: Words
     """``repository:tag``. The host may know them by the names of other registries, which the cluster's mirrors."""
-
-    def inputs(self) -> Inputs:
-        return Inputs({"registry": self.registry, "tags": words(self.tags)})

@@ -14,12 +14,14 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields
-from typing import Any, TypeVar, cast, dataclass_transform
+from functools import cache
+from typing import Annotated, Any, TypeVar, cast, dataclass_transform, get_args, get_origin, get_type_hints
 
 from sealcluster.core.ops.inputs import File, Inputs
 
 _SECRET_NAME = re.compile(r"passw|secret|token|credential|apikey|api_key|private", re.IGNORECASE)
 _CONFIG_LINE = re.compile(rb"(?im)^[\s-]*(?:token|certificateKey|password|tlsBootstrapToken)\s*:\s*[\"']?([^\s\"'#]+)")
+_types: Callable[..., dict[str, Any]] = cache(get_type_hints)
 
 SecretsOfFields = Mapping[str, Callable[[Any], Iterable[str]]]
 
@@ -29,8 +31,20 @@ class Op:
     """An operation on a host."""
 
     def inputs(self) -> Inputs:
-        """Return what the operation's script is given: by default, a variable for each field."""
-        return Inputs({each.name: getattr(self, each.name) for each in fields(self)})
+        """Return what the operation's script is given: by default, a variable for each field.
+
+        A function in an `Annotated` type converts the value first. Bytes become the file `in/NAME`, and `File`s are placed.
+        """
+        inputs = Inputs()
+        for name, kind in _types(type(self), include_extras=True).items():
+            value = get_args(kind)[1](getattr(self, name)) if get_origin(kind) is Annotated else getattr(self, name)
+            if isinstance(value, bytes):
+                inputs.put(f"in/{name}", value)
+            elif kind == tuple[File, ...]:
+                inputs.put_files(value)
+            else:
+                inputs.values[name] = value
+        return inputs
 
 
 @dataclass(frozen=True, slots=True)

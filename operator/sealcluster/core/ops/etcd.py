@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import field
+from typing import Annotated
 
-from sealcluster.core.kubeconfigs import one_line
 from sealcluster.core.ops.declaration import Op, operation, tokens_in
-from sealcluster.core.ops.inputs import File, Inputs, Value, word
+from sealcluster.core.ops.inputs import Certificate, File, Inputs, Word, word
 
 
 @operation(script="op_etcd_member", repeatable=False, secrets={}, unit="")
@@ -39,12 +39,9 @@ class ClearSpaceAlarm(Op):
 class PatchEtcd(Op):
     """Restart the control plane of this host with another tag of etcd's image. Safe to repeat."""
 
-    tag: str
+    tag: Word
     node: str
     """Name of the host's Node."""
-
-    def inputs(self) -> Inputs:
-        return Inputs({"tag": word(self.tag), "node": self.node})
 
 
 @operation(script="op_raise_etcd_quota", repeatable=False, secrets={}, unit="")
@@ -63,20 +60,17 @@ class TakeSnapshot(Op):
     version: str
     """Kubernetes version of the cluster."""
     keep: int
-    spared: tuple[int, ...] = ()
+    spared: Annotated[tuple[int, ...], lambda numbers: " ".join(map(str, numbers))] = ()
     """Numbers of older snapshots that stay."""
     urgent: bool = False
     """True if it runs with the usual priority, not with the lowest."""
-
-    def inputs(self) -> Inputs:
-        return Inputs({"version": self.version, "keep": self.keep, "spared": " ".join(map(str, self.spared)), "urgent": self.urgent})
 
 
 @operation(script="op_prepare_restore", repeatable=True, secrets={}, unit="")
 class PrepareRestore(Op):
     """Check that this host can take part in a restore. The host with the snapshot builds the new data. Nothing stops."""
 
-    revision: int | None = None
+    revision: Annotated[int | None, lambda number: "" if number is None else number] = None
     """Revision of the snapshot, on the host that has it. 0: the data of its member, which can be read only once that has stopped."""
     above: int = 0
     """The highest revision that etcd is known to have had."""
@@ -84,10 +78,6 @@ class PrepareRestore(Op):
     """Bytes of the snapshot."""
     version: str = ""
     """Earlier Kubernetes version to which the control plane returns; empty: it keeps its version."""
-
-    def inputs(self) -> Inputs:
-        revision = "" if self.revision is None else self.revision
-        return Inputs({"revision": revision, "above": self.above, "size": self.size, "version": self.version})
 
 
 @operation(script="op_resume_control_plane", repeatable=False, secrets={}, unit="")
@@ -136,7 +126,7 @@ class RefreshConfiguration(Op):
     """Name of the host's Node."""
     version: str
     """Kubernetes version of the control plane."""
-    ca: str
+    ca: Certificate
     """Certificate (PEM) that `kubeadm join` finds in the cluster."""
     config: bytes = field(default=b"", repr=False)
     """kubeadm's configuration. Empty: only the version and the certificate are written."""
@@ -146,8 +136,3 @@ class RefreshConfiguration(Op):
     """Parts in the store with a kubeadm to use instead of the installed one."""
     files: tuple[File, ...] = ()
     """The API server's files that the configuration names."""
-
-    def inputs(self) -> Inputs:
-        values: dict[str, Value] = {"root": self.root, "node": self.node, "version": self.version}
-        inputs = Inputs({**values, "addons": self.addons, "parts": self.parts})
-        return inputs.put("in/ca", one_line(self.ca)).put("in/config", self.config).put_files(self.files)

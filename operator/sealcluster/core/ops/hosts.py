@@ -6,9 +6,8 @@ from collections.abc import Mapping
 from dataclasses import field
 
 from sealcluster.core.image_content import CNI_PLUGINS, DriftedFile
-from sealcluster.core.kubeconfigs import one_line
 from sealcluster.core.ops.declaration import Op, operation, secret_values
-from sealcluster.core.ops.inputs import Exports, File, Inputs, Program, Value, checked_path, word, words
+from sealcluster.core.ops.inputs import Certificate, Exports, File, Inputs, Program, Value, Words, checked_path, word, words
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
 
 HOSTS_COPY = "/var/lib/sealcluster/hosts"
@@ -180,10 +179,7 @@ class RunCommands(Op):
 class StartUnits(Op):
     """Start stopped or failed systemd units, in this order."""
 
-    units: tuple[str, ...]
-
-    def inputs(self) -> Inputs:
-        return Inputs({"units": words(self.units)})
+    units: Words
 
 
 @operation(script="op_restore_image_files", repeatable=True, secrets={}, unit="")
@@ -226,21 +222,15 @@ class HealHost(Op):
 
     root: str
     node: str
-    units: tuple[str, ...]
+    units: Words
     network: bool
     """Also free leaked pod addresses or, if there are none, restart the pod network's pod."""
-    ca: str
+    ca: Certificate
     server: str
     """Certificate (PEM) and URL for the kubelet's kubeconfig."""
     other_server: str
     """URL of an API server that works without this kubelet."""
     patches: str
-
-    def inputs(self) -> Inputs:
-        of_kubelet = {"node": self.node, "server": self.server, "other_server": self.other_server, "patches": self.patches}
-        return Inputs({"root": self.root, "units": words(self.units), "network": self.network, **of_kubelet}).put(
-            "in/ca", one_line(self.ca)
-        )
 
 
 @operation(script="op_rebuild_runtime", repeatable=False, secrets={}, unit="")

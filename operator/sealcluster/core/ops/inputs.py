@@ -6,6 +6,9 @@ import io
 import tarfile
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from typing import Annotated
+
+from sealcluster.core.kubeconfigs import one_line
 
 Value = str | int | bool | Sequence[str]
 """Value of a shell variable. A sequence becomes lines; True becomes ``1``, False an empty string."""
@@ -109,3 +112,8 @@ def word(value: str) -> str:
 def words(values: Iterable[str]) -> str:
     """Single words, separated by spaces."""
     return " ".join(map(word, values))
+
+
+Word = Annotated[str, word]
+Words = Annotated[tuple[str, ...], words]
+Certificate = Annotated[str, lambda pem: one_line(pem).encode()]

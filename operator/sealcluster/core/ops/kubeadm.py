@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from sealcluster.core.ops.declaration import Op, operation, tokens_in
-from sealcluster.core.ops.inputs import File, Inputs, Value, word, words
+from sealcluster.core.ops.inputs import File, Inputs, Value, Words, word, words
 
 DISCOVERY_FILE = "in/discovery"
 """Path of `KubeadmJoin.discovery` in the job's directory."""
@@ -158,9 +158,6 @@ class CreateAddon(Op):
     addon: str
     config: bytes = field(repr=False)
 
-    def inputs(self) -> Inputs:
-        return Inputs({"addon": self.addon}).put("in/config", self.config)
-
 
 @operation(script="op_kubeadm_reset", repeatable=False, secrets={}, unit="")
 class KubeadmReset(Op):
@@ -171,10 +168,7 @@ class KubeadmReset(Op):
 class RestartPods(Op):
     """Restart these containers of the control plane's static pods, and wait until they run again. Kubelet starts those that do not run."""
 
-    containers: tuple[str, ...]
-
-    def inputs(self) -> Inputs:
-        return Inputs({"containers": words(self.containers)})
+    containers: Words
 
 
 @operation(script="op_connect_kubelet", repeatable=True, secrets={}, unit="")
@@ -239,7 +233,4 @@ class KeepManifests(Op):
 class RestoreManifests(Op):
     """Restore these manifests of static pods if they are missing, as they were when their pods last ran well."""
 
-    names: tuple[str, ...]
-
-    def inputs(self) -> Inputs:
-        return Inputs({"names": words(self.names)})
+    names: Words
