@@ -18,7 +18,6 @@ class TemplateError(ValueError):
         super().__init__(f"rendering {name}:{line}: {problem}")
         self.name = name
         self.line = line
-        self.problem = problem
 
 
 WORDS = 50_000

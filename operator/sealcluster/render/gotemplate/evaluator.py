@@ -5,17 +5,14 @@ from collections.abc import Mapping
 from sealcluster.render.gotemplate.budget import Budget, TemplateError
 from sealcluster.render.gotemplate.functions import FUNCTIONS, Signature
 from sealcluster.render.gotemplate.nodes import (
-    Chain,
     Choice,
     Constant,
-    Field,
     Function,
     Jump,
     Node,
     Operand,
     Pipe,
     Range,
-    Variable,
 )
 from sealcluster.render.gotemplate.values import NO_VALUE, Value, ValueProblem, display, kind, truth
 
@@ -74,17 +71,13 @@ class Evaluator:
         while len(self._scope) > mark:
             self._values[self._scope.pop()].pop()
 
-    def _declare(self, name: str, value: Value) -> None:
-        self._values.setdefault(name, []).append(value)
-        self._scope.append(name)
-
     def _choice(self, node: Choice, dot: Value) -> str:
         mark = len(self._scope)
         body, inner = node.otherwise, dot
-        for branch in node.branches:
-            value = self._pipe(branch.pipe, dot)
+        for pipe, arm in node.branches:
+            value = self._pipe(pipe, dot)
             if truth(value):
-                body, inner = branch.body, value if node.kind == "with" else dot
+                body, inner = arm, value if node.kind == "with" else dot
                 break
         jump = self._walk(body, inner)
         self._leave(mark)
@@ -115,7 +108,8 @@ class Evaluator:
         if assigns:
             self._variable(name)[-1] = value
         else:
-            self._declare(name, value)
+            self._values.setdefault(name, []).append(value)
+            self._scope.append(name)
 
     def _variable(self, name: str) -> list[Value]:
         values = self._values.get(name)
@@ -160,16 +154,16 @@ class Evaluator:
     def _operand(self, operand: Operand, dot: Value) -> Value:
         if isinstance(operand, Constant):
             return operand.value
-        if isinstance(operand, Field):
-            return self._path(dot, operand.path)
-        if isinstance(operand, Variable):
-            return self._path(self._variable(operand.name)[-1], operand.path)
-        if isinstance(operand, Chain):
+        if isinstance(operand, Function):
+            return self._call(operand.name, (), dot, _ABSENT)
+        value = dot
+        if isinstance(operand.of, str):
+            value = self._variable(operand.of)[-1]
+        elif operand.of is not None:
             line = self._line
-            value = self._pipe(operand.pipe, dot)
+            value = self._pipe(operand.of, dot)
             self._line = line
-            return self._path(value, operand.path)
-        return self._call(operand.name, (), dot, _ABSENT)
+        return self._path(value, operand.path)
 
     def _path(self, value: Value, path: tuple[str, ...]) -> Value:
         for name in path:

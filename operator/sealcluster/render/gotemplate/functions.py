@@ -8,6 +8,7 @@ import base64
 import binascii
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 from sealcluster.render.gotemplate.budget import Budget
 from sealcluster.render.gotemplate.printf import printf
@@ -81,11 +82,7 @@ def _indent(budget: Budget, spaces: int, text: str) -> str:
     return pad + text.replace("\n", "\n" + pad)
 
 
-def _nindent(budget: Budget, spaces: int, text: str) -> str:
-    return "\n" + _indent(budget, spaces, text)
-
-
-def _quotes(budget: Budget, values: Sequence[Value], mark: Callable[[str], str]) -> str:
+def _quotes(mark: Callable[[str], str], budget: Budget, *values: Value) -> str:
     out: list[str] = []
     for value in values:
         if value is not None:
@@ -94,14 +91,6 @@ def _quotes(budget: Budget, values: Sequence[Value], mark: Callable[[str], str])
             out.append(mark(text))
             budget.spend(len(out[-1]) - len(text))
     return " ".join(out)
-
-
-def _quote(budget: Budget, *values: Value) -> str:
-    return _quotes(budget, values, quote)
-
-
-def _squote(budget: Budget, *values: Value) -> str:
-    return _quotes(budget, values, lambda text: f"'{text}'")
 
 
 def _int(_: Budget, value: Value) -> int:
@@ -193,10 +182,10 @@ FUNCTIONS: Mapping[str, Signature] = {
     "upper": Signature(lambda _, text: _by_char(text, str.upper), _TEXT),
     "lower": Signature(lambda _, text: _by_char(text, str.lower), _TEXT),
     "replace": Signature(_replace, ("string", "string", "string")),
-    "quote": Signature(_quote, (), "any"),
-    "squote": Signature(_squote, (), "any"),
+    "quote": Signature(partial(_quotes, quote), (), "any"),
+    "squote": Signature(partial(_quotes, "'{}'".format), (), "any"),
     "indent": Signature(_indent, ("int", "string")),
-    "nindent": Signature(_nindent, ("int", "string")),
+    "nindent": Signature(lambda budget, spaces, text: "\n" + _indent(budget, spaces, text), ("int", "string")),
     "toString": Signature(lambda _, value: display(value), ("any",)),
     "int": Signature(_int, ("any",)),
     "atoi": Signature(_atoi, _TEXT),

@@ -14,17 +14,11 @@ class Constant:
 
 @dataclass(frozen=True, slots=True)
 class Field:
-    """A path from the dot: `.a.b`. The empty path is the dot itself."""
+    """A value, or a field below it: `.a.b`, `$x.a.b` or `(pipeline).a.b`."""
 
     path: tuple[str, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class Variable:
-    """A variable with a path from it: `$x.a`. The name `$` is the root of the data."""
-
-    name: str
-    path: tuple[str, ...]
+    of: str | Pipe | None = None
+    """The name of a variable, or a pipeline in parentheses; None for the dot."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,15 +28,7 @@ class Function:
     name: str
 
 
-@dataclass(frozen=True, slots=True)
-class Chain:
-    """A path from a parenthesised pipeline: `(…).a`. The path may be empty."""
-
-    pipe: Pipe
-    path: tuple[str, ...]
-
-
-Operand = Constant | Field | Variable | Function | Chain
+Operand = Constant | Field | Function
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,19 +42,12 @@ class Pipe:
 
 
 @dataclass(frozen=True, slots=True)
-class Branch:
-    """One arm of an if or with."""
-
-    pipe: Pipe
-    body: tuple[Node, ...]
-
-
-@dataclass(frozen=True, slots=True)
 class Choice:
     """if / else if / else, with / else with / else."""
 
     kind: str
-    branches: tuple[Branch, ...]
+    branches: tuple[tuple[Pipe, tuple[Node, ...]], ...]
+    """The condition and the body of each arm."""
     otherwise: tuple[Node, ...]
 
 

@@ -5,8 +5,6 @@ from collections.abc import Collection, Iterator
 from sealcluster.render.gotemplate.budget import WORDS, TemplateError
 from sealcluster.render.gotemplate.lexer import Kind, Lexer, Token
 from sealcluster.render.gotemplate.nodes import (
-    Branch,
-    Chain,
     Choice,
     Constant,
     Field,
@@ -16,7 +14,6 @@ from sealcluster.render.gotemplate.nodes import (
     Operand,
     Pipe,
     Range,
-    Variable,
 )
 
 MAX_DEPTH = 48  # blocks and parentheses together; each level needs a few Python stack frames
@@ -121,14 +118,14 @@ class Parser:
 
     def _choice(self, kind: str, line: int) -> Choice:
         mark = len(self._scope)
-        branches: list[Branch] = []
+        branches = []
         self._enter(line)
         while True:
             pipe = self._pipe(kind, Kind.CLOSE)
             inner = len(self._scope)
             body, end = self._body()
             self._leave(inner)
-            branches.append(Branch(pipe, body))
+            branches.append((pipe, body))
             if end.kind is Kind.END or end.text == "end":
                 otherwise: tuple[Node, ...] = ()
                 break
@@ -233,12 +230,12 @@ class Parser:
             return Field((token.text, *self._path()))
         if token.kind is Kind.VARIABLE:
             self._check_known(token.text, token.line)
-            return Variable(token.text, self._path())
+            return Field(self._path(), token.text)
         if token.kind is Kind.LEFT:
             self._enter(token.line)
             pipe = self._pipe("parenthesized pipeline", Kind.RIGHT)
             self._depth -= 1
-            return Chain(pipe, self._path())
+            return Field(self._path(), pipe)
         if token.kind is Kind.WORD and token.text not in ("true", "false", "nil"):
             if token.text not in self._functions:
                 raise self._fail(f"function {token.text[:40]!a} is not supported", token.line)

@@ -141,10 +141,6 @@ def _greater(version: Version, condition: _Condition) -> bool:
     return version > wanted
 
 
-def _less(version: Version, condition: _Condition) -> bool:
-    return version < condition.version
-
-
 def _at_least(version: Version, condition: _Condition) -> bool:
     return version >= condition.version
 
@@ -177,7 +173,7 @@ _CHECKS: dict[str, Callable[[Version, _Condition], bool]] = {
     "=": _equal,
     "!=": _not_equal,
     ">": _greater,
-    "<": _less,
+    "<": lambda version, condition: version < condition.version,
     ">=": _at_least,
     "=>": _at_least,
     "<=": _at_most,

@@ -67,9 +67,7 @@ def display(value: Value, depth: int = 0) -> str:
         return "<nil>"
     if isinstance(value, bool):
         return "true" if value else "false"
-    if isinstance(value, str):
-        return value
-    if isinstance(value, int):
+    if isinstance(value, str | int):
         return str(value)
     if isinstance(value, list | tuple):
         return "[" + " ".join(display(item, depth + 1) for item in value) + "]"
