@@ -69,6 +69,11 @@ def _wire_name(attribute: str) -> str:
     return _IRREGULAR.get(attribute) or to_camel(attribute)
 
 
+def without_nulls(data: Any) -> Any:
+    """Removes nulls, as the API server does before it sets defaults. An empty `labels:` in YAML is a null."""
+    return {key: value for key, value in data.items() if value is not None} if isinstance(data, Mapping) else data
+
+
 class ApiModel(BaseModel):
     """Base class of all API models. An unknown field is an error, as with kubectl's strict validation."""
 
@@ -100,11 +105,7 @@ class ApiModel(BaseModel):
                     )
         return reference
 
-    @model_validator(mode="before")
-    @classmethod
-    def _null_is_absent(cls, data: Any) -> Any:
-        """Removes nulls, as the API server does before it sets defaults. An empty `labels:` in YAML is a null."""
-        return {key: value for key, value in data.items() if value is not None} if isinstance(data, Mapping) else data
+    _null_is_absent = model_validator(mode="before")(without_nulls)
 
     @model_validator(mode="after")
     def _keep_rules(self) -> Self:

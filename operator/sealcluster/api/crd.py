@@ -127,10 +127,6 @@ class _Converter:
             del beside["default"]
         return self.convert({**choices[0], **beside}, path)
 
-    @staticmethod
-    def _fits(keyword: str, schema_type: object) -> bool:
-        return _TYPE_OF.get(keyword, schema_type) == schema_type
-
     def _keyword(self, result: dict[str, Any], keyword: str, value: Any, path: str, schema_type: object) -> None:
         match keyword:
             case "properties":
@@ -148,7 +144,7 @@ class _Converter:
                 result[keyword] = " ".join(value.split())
             case "format" if value in _FORMATS:
                 result[keyword] = value
-            case _ if keyword in _COPIED and self._fits(keyword, schema_type):
+            case _ if keyword in _COPIED and _TYPE_OF.get(keyword, schema_type) == schema_type:
                 result[keyword] = value
             case _ if keyword not in _DROPPED:
                 raise SchemaError(f"{path}: {keyword}: {value!r} has no counterpart in a CRD")

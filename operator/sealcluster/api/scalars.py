@@ -12,7 +12,7 @@ from typing import Annotated, Any
 
 from pydantic import AfterValidator, BeforeValidator, Field, Strict, StringConstraints
 
-from sealcluster.api.base import ScalarRule
+from sealcluster.api.base import ScalarRule, without_nulls
 from sealcluster.api.messages import matching
 
 MAX_HOSTS = 2000
@@ -34,6 +34,15 @@ def is_ipv4(text: str) -> bool:
     """Returns True for an IPv4 address in dotted notation."""
     try:
         ipaddress.IPv4Address(text)
+    except ValueError:
+        return False
+    return True
+
+
+def is_ip(text: str) -> bool:
+    """True for an address of either family, in any notation."""
+    try:
+        ipaddress.ip_address(text)
     except ValueError:
         return False
     return True
@@ -72,20 +81,18 @@ def is_ssh_address(text: str) -> bool:
 
 def is_certificate_name(text: str) -> bool:
     """Returns True for an IP address, and for a DNS name in lower case, which may begin with ``*.``."""
-    try:
-        ipaddress.ip_address(text)
-    except ValueError:
-        return len(text) <= 253 and _CERTIFICATE_DNS_NAME.fullmatch(text) is not None
-    return True
+    return is_ip(text) or (len(text) <= 253 and _CERTIFICATE_DNS_NAME.fullmatch(text) is not None)
 
 
-def _validator(is_valid: Callable[[str], bool], message: str) -> AfterValidator:
+def _checked(is_valid: Callable[[str], bool], cel: str, message: str, max_length: int = 64) -> tuple[object, ...]:
+    """The constraints of a text that Python checks with `is_valid`, and the API server with `cel`."""
+
     def check(text: str) -> str:
         if not is_valid(text):
             raise ValueError(message)
         return text
 
-    return AfterValidator(check)
+    return StringConstraints(min_length=1, max_length=max_length), AfterValidator(check), ScalarRule(cel, message)
 
 
 _ADDRESS_MESSAGE = "must be an IPv4 address, such as 10.0.0.11"
@@ -97,43 +104,28 @@ _SUBNET_MESSAGE = (
 _IPV6_MESSAGE = "must be an IPv6 address in its shortest notation, such as fd00::11, and not a link-local one"
 _IPV6_SUBNET_MESSAGE = "must be one IPv6 network without host bits in its shortest notation, such as fd00:96::/112"
 
-IPv4 = Annotated[
-    str,
-    StringConstraints(min_length=1, max_length=64),
-    _validator(is_ipv4, _ADDRESS_MESSAGE),
-    ScalarRule("isIP(self) && ip(self).family() == 4", _ADDRESS_MESSAGE),
-]
+IPv4 = Annotated[str, *_checked(is_ipv4, "isIP(self) && ip(self).family() == 4", _ADDRESS_MESSAGE)]
 """Dotted IPv4 address."""
 
 IPv4Subnet = Annotated[
-    str,
-    StringConstraints(min_length=1, max_length=64),
-    _validator(is_ipv4_network, _SUBNET_MESSAGE),
-    ScalarRule("isCIDR(self) && cidr(self).ip().family() == 4 && cidr(self) == cidr(self).masked()", _SUBNET_MESSAGE),
+    str, *_checked(is_ipv4_network, "isCIDR(self) && cidr(self).ip().family() == 4 && cidr(self) == cidr(self).masked()", _SUBNET_MESSAGE)
 ]
 """IPv4 network in CIDR notation."""
 
 SSHAddress = Annotated[
-    str,
-    StringConstraints(min_length=1, max_length=253),
-    _validator(is_ssh_address, _SSH_ADDRESS_MESSAGE),
-    ScalarRule(f"isIP(self) ? ip(self).family() == 4 : self.matches('{_SSH_NAME_PATTERN}')", _SSH_ADDRESS_MESSAGE),
+    str, *_checked(is_ssh_address, f"isIP(self) ? ip(self).family() == 4 : self.matches('{_SSH_NAME_PATTERN}')", _SSH_ADDRESS_MESSAGE, 253)
 ]
 """Dotted IPv4 address, or DNS name."""
 
 IPv6 = Annotated[
-    str,
-    StringConstraints(min_length=1, max_length=64),
-    _validator(is_ipv6, _IPV6_MESSAGE),
-    ScalarRule("isIP(self) && ip(self).family() == 6 && ip.isCanonical(self) && ip(self).isGlobalUnicast()", _IPV6_MESSAGE),
+    str, *_checked(is_ipv6, "isIP(self) && ip(self).family() == 6 && ip.isCanonical(self) && ip(self).isGlobalUnicast()", _IPV6_MESSAGE)
 ]
 """IPv6 address of a host."""
 
 IPv6Subnet = Annotated[
     str,
-    StringConstraints(min_length=1, max_length=64),
-    _validator(is_ipv6_network, _IPV6_SUBNET_MESSAGE),
-    ScalarRule(
+    *_checked(
+        is_ipv6_network,
         "isCIDR(self) && cidr(self).ip().family() == 6 && cidr(self).ip().isGlobalUnicast() && string(cidr(self).masked()) == self",
         _IPV6_SUBNET_MESSAGE,
     ),
@@ -176,6 +168,8 @@ Duration = Annotated[str, matching(DURATION_PATTERN, _DURATION_MESSAGE, max_leng
 
 _SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86_400, "w": 7 * 86_400, "y": 365 * 86_400}
 
+QUANTITY_UNITS = {"": 1, "k": 10**3, "M": 10**6, "G": 10**9, "T": 10**12, "Ki": 1 << 10, "Mi": 1 << 20, "Gi": 1 << 30, "Ti": 1 << 40}
+
 
 def duration(text: str) -> timedelta:
     """Parses `10y`, `2w`, `30d`, `12h`, `90s` or `1h30m`. A year has 365 days, as in certificates."""
@@ -184,21 +178,17 @@ def duration(text: str) -> timedelta:
     return timedelta(seconds=sum(int(number) * _SECONDS[unit] for number, unit in re.findall("([0-9]+)(.)", text)))
 
 
-def _without_nulls(data: Any) -> Any:
-    return {key: value for key, value in data.items() if value is not None} if isinstance(data, Mapping) else data
-
-
 Env = Annotated[
     Mapping[str, Annotated[str, StringConstraints(max_length=4096)]],
     Field(max_length=64),
-    BeforeValidator(_without_nulls),
+    BeforeValidator(without_nulls),
 ]
 """Environment variables. Nulls are dropped, as by the API server."""
 
 Labels = Annotated[
     Mapping[str, Annotated[str, StringConstraints(max_length=63)]],
     Field(max_length=64),
-    BeforeValidator(_without_nulls),
+    BeforeValidator(without_nulls),
 ]
 """Labels of an object. Nulls are dropped, as by the API server."""
 

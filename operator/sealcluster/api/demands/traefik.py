@@ -1,12 +1,11 @@
 """What Traefik demands."""
 
-import ipaddress
 import re
 from collections.abc import Iterator
 
 from sealcluster.api.demands.base import Demands, Values
 from sealcluster.api.field_errors import FieldError
-from sealcluster.api.scalars import DNS_NAME_PATTERN
+from sealcluster.api.scalars import DNS_NAME_PATTERN, is_ip
 from sealcluster.api.spec import SealClusterSpec
 
 _MAX_NAME = 253
@@ -18,7 +17,7 @@ class Traefik(Demands):
     def value_errors(self, spec: SealClusterSpec, values: Values, path: str) -> Iterator[FieldError]:
         """Yield an error for each malformed address or name. `address` may have several, with commas between them."""
         address = values.get("address")
-        if address and not all(map(_is_address, address.split(","))):
+        if address and not all(is_ip(each.strip()) for each in address.split(",")):
             yield FieldError(f"{path}.address", "must be an address from the range of metallb, such as 10.0.0.240")
         secret = values.get("defaultCertificate")
         if secret and not _is_name(secret):
@@ -36,14 +35,6 @@ def _is_name(text: str) -> bool:
 
 def _can_be_published(text: str) -> bool:
     """Return True for an address or a DNS name. The recipe takes a text with letters and without colons for a name."""
-    if _is_address(text):
+    if is_ip(text.strip()):
         return re.fullmatch("[0-9a-fA-F.:]+", text) is not None  # Kubernetes takes neither blanks nor a zone
     return _is_name(text) and re.search("[a-z]", text) is not None
-
-
-def _is_address(text: str) -> bool:
-    try:
-        ipaddress.ip_address(text.strip())
-    except ValueError:
-        return False
-    return True
