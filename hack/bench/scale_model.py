@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from sealcluster.core.ports import ApiServer, FactsQuery
-from sealcluster.engine import budgets, engine
+from sealcluster.engine import budgets
 from sealcluster.rules.load_balancer import balancer_targets
 from simulator import clock, management_plane, specs
 from simulator.model import observe
@@ -31,7 +31,7 @@ def create(control_planes: int, workers: int) -> dict[str, Any]:
     (pickled facts of the cluster), `network` (pickled objects of its pod network) and `descriptions` (pickled, of the images, by digest).
     """
     management_plane.Model = lambda seed: Model(seed, 0.0)  # type: ignore[assignment,misc]  # a model without durations
-    engine.Limits = lambda: budgets.Limits(10_000, 10_000)  # type: ignore[assignment,misc]  # and without limits for parallel work
+    budgets.HOSTS = budgets.UPLOADS = 10_000  # and without limits for parallel work
     stored: dict[str, Any] = {}
 
     async def main() -> None:

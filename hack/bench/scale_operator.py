@@ -13,8 +13,8 @@ import scale_hosts
 from sealcluster.bmc.redfish import RedfishBmcs
 from sealcluster.controller.logs import configure
 from sealcluster.controller.manager import Manager
-from sealcluster.controller.metrics import CONTENT_TYPE, Metrics
-from sealcluster.controller.probes import ProbeServer
+from sealcluster.controller.metrics import Metrics
+from sealcluster.controller.probes import serve_probes
 from sealcluster.controller.settings import Settings
 from sealcluster.core.ports import Management
 from sealcluster.engine import Ports
@@ -69,9 +69,7 @@ async def operate(model: Path, wire: str) -> None:
     client = KubeClient(transport)
     manager = Manager(client, BenchAdapters(model, wire), "bench")
     metrics = Metrics(manager.reports, durations=manager.durations)
-    probes = ProbeServer(
-        settings.listen_address, settings.listen_port, alive=str, ready=str, metrics=lambda: (metrics.text(), CONTENT_TYPE)
-    )
+    probes = serve_probes(settings.listen_address, settings.listen_port, alive=str, ready=str, metrics=metrics.text)
     async with probes:
         number = 0
         async for body in client.pages(SEALCLUSTERS):

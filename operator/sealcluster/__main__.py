@@ -1,5 +1,5 @@
 """`python -m sealcluster`."""
 
-from sealcluster.cli.main import main
+from sealcluster.cli.start import main
 
 main()

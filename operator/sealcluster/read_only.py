@@ -12,11 +12,10 @@ from contextlib import AbstractAsyncContextManager
 from pathlib import Path
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core.builtin import Origin
 from sealcluster.core.errors import StateConflict, TerminalError, TransientError
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.images import ImageInfo
-from sealcluster.core.ports import PKI, Credentials, Management, Progress, PullAuth
+from sealcluster.core.ports import PKI, Credentials, Management, PullAuth
 from sealcluster.core.state import StateRecord
 from sealcluster.kube import secret_data
 
@@ -108,25 +107,11 @@ class ReadOnlyManagement:
 class NoImages:
     """`core.ports.Images` without images, for commands that only observe hosts. Nothing is pulled."""
 
-    async def resolve(
-        self,
-        name: str,
-        ref: str,
-        arch: str,
-        auth: PullAuth,
-        progress: Progress | None = None,
-        *,
-        digest: str = "",
-        user: object = None,
-        origin: Origin | None = None,
-    ) -> ImageInfo:
+    async def resolve(self, name: str, ref: str, *_how: object, **_options: object) -> ImageInfo:
+
         raise TransientError(f"resolving {ref}: this command does not use images", reason=Reason.IMAGE_PULL_FAILED)
 
-    async def stored(
-        self, name: str, ref: str, arch: str, auth: PullAuth, *, digest: str, user: object = None, origin: Origin | None = None
-    ) -> ImageInfo | None:
-        """Refuses, so that no host is asked either."""
-        return await self.resolve(name, ref, arch, auth)
+    stored = resolve
 
     async def has(self, digest: str, user: object) -> bool:
         raise _read_only("images")

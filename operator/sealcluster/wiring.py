@@ -18,7 +18,7 @@ from sealcluster.core.errors import invalid_spec
 from sealcluster.core.ports import PKI, ApiServer, CertificatePolicy, Management
 from sealcluster.engine import Ports
 from sealcluster.host.adapter import SshHosts
-from sealcluster.images.mirror import Mirror, secrets_of_settings
+from sealcluster.images.mirror import secrets_of_settings
 from sealcluster.images.service import ImageService
 from sealcluster.images.settings import ImageSettings
 from sealcluster.kube.workload import KubeWorkloads
@@ -53,45 +53,20 @@ def bootstrap_token() -> str:
 class Adapters:
     """Adapters shared by all clusters of one process."""
 
-    store: Path
-    """Directory of the content store."""
-    archives: Path | None = None
-    """Directory that may contain `oci-archive:` and `docker-archive:` files; None allows any directory (CLI)."""
-    insecure_registries: tuple[str, ...] = ()
-    extra_ca: Path | None = None
-    store_limit: int = 40 << 30
-    """Maximum size of the content store in bytes."""
-    proxy: str = field(default="", repr=False)
-    """URL of the HTTP proxy for registries and S3 stores. It may contain a password."""
-    no_proxy: tuple[str, ...] = ()
-    """Hosts and domain suffixes that are reached without the proxy."""
-    mirror: Mirror = field(default_factory=Mirror.from_environment)
-    """Replacements for the sources of built-in images."""
+    settings: ImageSettings
+    """Its proxy, its hosts with plain HTTP and its rule for local addresses also apply to backups, and that rule to BMCs."""
     ssh_config: Path | None = None
     """The user's OpenSSH configuration (CLI)."""
     clock: SystemClock = field(default_factory=SystemClock)
 
     def __post_init__(self) -> None:
+        settings, trusted = self.settings, self.settings.allow_local_addresses
         self.hosts = SshHosts(SshSettings(user_config=self.ssh_config))
         self.certs = Certificates(self.clock.now, admin_kubeconfig)
         self.workloads = KubeWorkloads(self._kubeconfig, self.clock, open_tunnel=self.hosts.tunnel)
-        self.bmcs = RedfishBmcs(self.hosts.tunnel, trusted=self.archives is None)
-        self.backups = S3Backups(
-            trusted=self.archives is None, plain_http=self.insecure_registries, proxy=self.proxy, no_proxy=self.no_proxy
-        )
-        self.images = ImageService(
-            ImageSettings(
-                store=self.store,
-                store_limit=self.store_limit,
-                archive_directory=self.archives,
-                allow_local_addresses=self.archives is None,
-                plain_http=frozenset(self.insecure_registries),
-                extra_ca=_certificates(self.extra_ca) if self.extra_ca else "",
-                proxy=self.proxy,
-                no_proxy=frozenset(self.no_proxy),
-                mirror=self.mirror,
-            )
-        )
+        self.bmcs = RedfishBmcs(self.hosts.tunnel, trusted=trusted)
+        self.backups = S3Backups(trusted=trusted, plain_http=settings.plain_http, proxy=settings.proxy, no_proxy=sorted(settings.no_proxy))
+        self.images = ImageService(settings)
 
     def ports(self, management: Management) -> Ports:
         """The ports of one cluster."""
@@ -107,7 +82,7 @@ class Adapters:
             random=random.random,
             token=bootstrap_token,
             new_id=lambda: str(uuid.uuid4()),
-            secrets_of_settings=secrets_of_settings(self.mirror, self.proxy),
+            secrets_of_settings=secrets_of_settings(self.settings.mirror, self.settings.proxy),
             boot_id=_own_boot_id(),
         )
 
@@ -128,7 +103,8 @@ class Adapters:
         await self.images.close()
 
 
-def _certificates(path: Path) -> str:
+def read_certificates(path: Path) -> str:
+    """Returns the text of a file with CA certificates."""
     try:
         return user_text.read(path)
     except ValueError as error:

@@ -17,7 +17,7 @@ from sealcluster.cli.environment import Environment
 from sealcluster.cli.options import CommonOptions, Format
 
 if TYPE_CHECKING:
-    from sealcluster.cli.output.progress import ProgressView
+    from sealcluster.cli.output.progress import ProgressLines
     from sealcluster.cli.state.records import Records
 
 
@@ -54,9 +54,9 @@ class Context:
         with Console(stderr=True).status(text):
             yield
 
-    def progress(self, cluster: str) -> ProgressView:
+    def progress(self, cluster: str) -> ProgressLines:
         """Returns the progress view that suits standard error."""
-        from sealcluster.cli.output.progress import make_progress  # noqa: PLC0415 - it loads the engine, which `image` does without
+        from sealcluster.cli.output.live_progress import make_progress  # noqa: PLC0415 - it loads the engine, which `image` does without
 
         return make_progress(cluster, verbose=bool(self.common.verbose))
 
@@ -87,3 +87,11 @@ def show(lines: Sequence[str]) -> None:
         Console(highlight=False).print(colorize(lines), soft_wrap=True, end="")
     else:
         typer.echo("\n".join(lines))
+
+
+def present(output: Format, lines: Sequence[str], document: Mapping[str, Any]) -> None:
+    """Prints a result as lines for people or as a document, whichever `output` asks for."""
+    if output is Format.TEXT:
+        show(lines)
+    else:
+        emit(document, output)

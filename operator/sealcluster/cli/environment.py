@@ -52,21 +52,10 @@ class Environment:
     def connect(self, root: Path, settings: Settings) -> Connections:
         """Returns the adapters for hosts and registries. Image content goes to `.store` in the state directory `root`."""
         from sealcluster.ssh.user_config import user_file  # noqa: PLC0415 - only commands that use hosts need it
-        from sealcluster.wiring import Adapters  # noqa: PLC0415 - half of the start-up time; only commands that use hosts need it
+        from sealcluster.wiring import Adapters, read_certificates  # noqa: PLC0415 - half of the start-up time; only hosts need it
 
-        mirror, proxy, no_proxy = network_settings(settings)
-        root.mkdir(mode=0o700, parents=True, exist_ok=True)
-        return Connections(
-            Adapters(
-                store=root / ".store",
-                insecure_registries=settings.insecure_registries,
-                extra_ca=Path(settings.registry_ca) if settings.registry_ca else None,
-                proxy=proxy,
-                no_proxy=no_proxy,
-                mirror=mirror,
-                ssh_config=user_file() if user_file().is_file() else None,
-            )
-        )
+        ssh_config = user_file() if user_file().is_file() else None
+        return Connections(Adapters(image_settings(root, settings, read_certificates), ssh_config))
 
     def look_up(self, root: Path, settings: Settings, architectures: Sequence[str], work: Callable[[Lookup], Awaitable[T]]) -> T:
         """Runs the work with the sources of the built-in images, for hosts of these architectures."""
@@ -148,14 +137,14 @@ class Connections:
         return await self._adapters.hosts.tunnel(target, address, port)
 
 
-def image_settings(root: Path, settings: Settings) -> ImageSettings:
+def image_settings(root: Path, settings: Settings, read_ca: Callable[[Path], str] = read) -> ImageSettings:
     """Returns the settings for work on images alone, with the store in the state directory `root`."""
     mirror, proxy, no_proxy = network_settings(settings)
     root.mkdir(mode=0o700, parents=True, exist_ok=True)
     return ImageSettings(
         store=root / ".store",
         plain_http=frozenset(settings.insecure_registries),
-        extra_ca=read(Path(settings.registry_ca)) if settings.registry_ca else "",
+        extra_ca=read_ca(Path(settings.registry_ca)) if settings.registry_ca else "",
         proxy=proxy,
         no_proxy=frozenset(no_proxy),
         mirror=mirror,

@@ -13,7 +13,7 @@ import typer
 from sealcluster.api.built_in import ADD_ONS, OPERATOR, forms, own_version
 from sealcluster.api.remedies import on_command_line
 from sealcluster.cli import errors
-from sealcluster.cli.context import Context, emit, show
+from sealcluster.cli.context import Context, emit, present, show
 from sealcluster.cli.environment import image_settings
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.image_names import image_name, image_reference
@@ -142,10 +142,7 @@ class ImageWork:
             return [await service.resolve(image_name(ref), ref, arch, build.auth, _report, origin=origin) for arch in wanted]
 
         documents = [output.document(info) for info in self._run(ref, work)]
-        if self.format is Format.TEXT:
-            show([line for document in documents for line in (*output.lines(document), "")][:-1])
-        else:
-            emit({"images": documents}, self.format)
+        present(self.format, [line for document in documents for line in (*output.lines(document), "")][:-1], {"images": documents})
 
     def push(self, text: str, target_text: str) -> None:
         """Pushes one image with all its architectures."""
@@ -162,10 +159,8 @@ class ImageWork:
             return await service.push(build, image, target), export.listing({str(target): image})
 
         digest, pushed = self._run(str(target), work)
-        if self.format is Format.TEXT:
-            show([*output.listing(pushed), f"pushed {target}@{digest}"])
-        else:
-            emit({"digest": digest, "images": [asdict(image) for image in pushed]}, self.format)
+        document = {"digest": digest, "images": [asdict(image) for image in pushed]}
+        present(self.format, [*output.listing(pushed), f"pushed {target}@{digest}"], document)
 
     def push_operator(self, text: str) -> None:
         """Pushes the operator's container image and chart, and shows the command that installs them."""
@@ -205,10 +200,8 @@ class ImageWork:
             if not is_built_in(ref):
                 raise invalid_spec(f"checking {ref}: it is not a built-in image", f"name {forms('or')}")
         findings = self._run("sources", lambda _, build: self._findings(build, refs))
-        if self.format is Format.TEXT:
-            show(output.findings(findings))
-        else:
-            emit({"sources": [{**asdict(finding), "remedy": on_command_line(finding.remedy)} for finding in findings]}, self.format)
+        document = {"sources": [{**asdict(finding), "remedy": on_command_line(finding.remedy)} for finding in findings]}
+        present(self.format, output.findings(findings), document)
         raise typer.Exit(errors.BLOCKED if any(finding.problem for finding in findings) else 0)
 
     async def _findings(self, build: BuildContext, refs: Sequence[str]) -> list[Finding]:
@@ -237,10 +230,7 @@ class ImageWork:
             return await export.save(build, await images(service, build), file)
 
         saved = self._run(name, work)
-        if self.format is Format.TEXT:
-            show([*output.listing(saved), f"wrote {file}"])
-        else:
-            emit({"file": str(file), "images": [asdict(image) for image in saved]}, self.format)
+        present(self.format, [*output.listing(saved), f"wrote {file}"], {"file": str(file), "images": [asdict(image) for image in saved]})
 
     def _run(self, name: str, work: Callable[[ImageService, BuildContext], Awaitable[T]]) -> T:
         settings, auth = self._settings(), PullAuth(workstation=self.logins.find if self.logins.files else None)

@@ -16,7 +16,7 @@ from sealcluster.controller.runner import run_operator
 from sealcluster.controller.settings import Settings
 from sealcluster.core.errors import SealError
 from sealcluster.kube.client import KubeClient
-from sealcluster.wiring import Adapters
+from sealcluster.wiring import Adapters, read_certificates
 
 
 def main() -> int:
@@ -28,19 +28,9 @@ def main() -> int:
         return 2
 
     def make_manager(client: KubeClient) -> Manager:
-        adapters = Adapters(
-            store=settings.store,
-            archives=settings.archives,
-            insecure_registries=settings.insecure_registries,
-            extra_ca=settings.extra_ca,
-            store_limit=settings.store_limit,
-            proxy=settings.proxy,
-            no_proxy=settings.no_proxy,
-            mirror=settings.mirror,
-        )
         return Manager(
             client,
-            adapters,
+            Adapters(settings.for_images(read_certificates)),
             settings.instance,
             settings.argocd_namespace,
             settings.namespaces,

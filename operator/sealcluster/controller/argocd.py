@@ -49,6 +49,7 @@ class _Registration:
     task: asyncio.Task[None] | None = None
 
 
+@dataclass(eq=False, repr=False)
 class ArgoCDRegistrar:
     """Runs one task per SealCluster that is, was, or may have been registered.
 
@@ -58,21 +59,15 @@ class ArgoCDRegistrar:
     Only labels with a key in `label_keys` are copied, because ApplicationSets decide by them what a cluster receives.
     """
 
-    def __init__(
-        self,
-        client: KubeClient,
-        clock: Clock,
-        argocd_namespace: str,
-        endpoint: Callable[[str, str], str],
-        namespaces: Sequence[str] = (),
-        label_keys: Sequence[str] = (),
-    ) -> None:
-        self._client = client
-        self._clock = clock
-        self._clusters = ArgoClusters(client, argocd_namespace)
-        self._endpoint = endpoint
-        self._namespaces = namespaces
-        self._label_keys = label_keys
+    client: KubeClient
+    clock: Clock
+    argocd_namespace: str
+    endpoint: Callable[[str, str], str]
+    namespaces: Sequence[str] = ()
+    label_keys: Sequence[str] = ()
+
+    def __post_init__(self) -> None:
+        self._clusters = ArgoClusters(self.client, self.argocd_namespace)
         self._registrations: dict[tuple[str, str], _Registration] = {}
         """By namespace and name."""
         self._cleanup = _start(self._remove_orphans(), CLEANUP)
@@ -86,8 +81,8 @@ class ArgoCDRegistrar:
         ready = any(c.get("type") == "Ready" and c.get("status") == "True" for c in status.get("conditions") or ())
         registration = self._registrations.setdefault(key, _Registration())
         desired = requested and (ready or registration.desired)  # a cluster that is temporarily not Ready stays registered
-        registration.server = self._endpoint(*key) or registration.server
-        registration.labels = {label: labels[label] for label in self._label_keys if label in labels}
+        registration.server = self.endpoint(*key) or registration.server
+        registration.labels = {label: labels[label] for label in self.label_keys if label in labels}
         inputs = (metadata["uid"], requested, desired, registration.server if desired else "", registration.labels)
         # Requested but not Ready yet: a registration by an earlier operator stays.
         self._set(key, registration, inputs, desired=desired, undecided=requested and not desired)
@@ -134,7 +129,7 @@ class ArgoCDRegistrar:
             registration.changed.clear()
             pause = REFRESH_SECONDS
             try:
-                registration.server = self._endpoint(*key) or registration.server
+                registration.server = self.endpoint(*key) or registration.server
                 if not await self._apply(key, registration):
                     pause = RETRY_SECONDS
                 elif not registration.desired:
@@ -160,7 +155,7 @@ class ArgoCDRegistrar:
         if not registration.desired:
             return True
         server, labels = registration.server, registration.labels
-        kubeconfig = await KubeManagement(self._client, *key).load_kubeconfig()
+        kubeconfig = await KubeManagement(self.client, *key).load_kubeconfig()
         if kubeconfig is None or not server:
             return False
         if await self._clusters.put(*key, server, kubeconfig, labels):
@@ -172,13 +167,13 @@ class ArgoCDRegistrar:
         while True:
             try:
                 async for namespace, name in self._clusters.registered():
-                    watched = not self._namespaces or namespace in self._namespaces
-                    if watched and await self._client.find(SEALCLUSTERS, name, namespace) is None:
+                    watched = not self.namespaces or namespace in self.namespaces
+                    if watched and await self.client.find(SEALCLUSTERS, name, namespace) is None:
                         await self._clusters.remove(namespace, name)
                 return
             except SealError as error:
                 log.warning("listing registrations in Argo CD: %s; retrying in %g s", error.message, RETRY_SECONDS)
-                await self._clock.sleep(RETRY_SECONDS)
+                await self.clock.sleep(RETRY_SECONDS)
 
 
 def _start(work: Coroutine[None, None, None], name: str, cluster: str = "") -> asyncio.Task[None]:

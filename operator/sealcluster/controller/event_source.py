@@ -11,7 +11,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import threading
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import kopf
@@ -20,7 +20,7 @@ from kopf._cogs.structs.references import Insights  # the type of a public param
 from sealcluster.api import GROUP, PLURAL, VERSION
 from sealcluster.controller.finalizer import Body
 from sealcluster.core.errors import SealError, TransientError
-from sealcluster.kube.transport import ClientIdentity
+from sealcluster.kube.transport import Transport
 
 UNUSED_FINALIZER = f"{GROUP}/unused-by-kopf"
 """kopf removes its own finalizer from every object that none of its handlers needs. So it must not have the name of ours."""
@@ -35,14 +35,9 @@ class EventSource:
     server answers 401.
     """
 
-    def __init__(
-        self,
-        on_event: Callable[[str | None, Body], None],
-        identity: Callable[[], Awaitable[ClientIdentity]],
-        namespaces: Sequence[str] = (),
-    ) -> None:
+    def __init__(self, on_event: Callable[[str | None, Body], None], transport: Transport, namespaces: Sequence[str] = ()) -> None:
         self._on_event = on_event
-        self._identity = identity
+        self._transport = transport
         self._namespaces = namespaces
         self._main_loop = asyncio.get_running_loop()
         self._stop = threading.Event()
@@ -114,17 +109,17 @@ class EventSource:
 
         @kopf.on.login(registry=handlers)
         async def log_in(**_: Any) -> kopf.ConnectionInfo:
-            identity = await self._identity()
-            scheme, _space, token = (identity.authorization or "").partition(" ")
+            config, headers = self._transport.configuration, await self._transport.authorization()
+            scheme, _space, token = (headers.get("authorization") or "").partition(" ")
             return kopf.ConnectionInfo(
-                server=identity.server,
-                ca_path=identity.ca_path,
-                certificate_path=identity.certificate_path,
-                private_key_path=identity.key_path,
+                server=self._transport.server,
+                ca_path=config.ssl_ca_cert,
+                certificate_path=config.cert_file,
+                private_key_path=config.key_file,
                 scheme=scheme.capitalize() or None,
                 token=token or None,
-                insecure=identity.insecure,
-                proxy_url=identity.proxy,
+                insecure=not config.verify_ssl,
+                proxy_url=config.proxy,
                 trust_env=True,
             )
 

@@ -16,45 +16,31 @@ Body = Mapping[str, Any]
 ATTEMPTS = 5
 
 
-class Finalizer:
-    """For the object with this UID. A new object with the same name is not changed.
+async def set_finalizer(client: KubeClient, body: Body, *, present: bool) -> Body | None:
+    """Adds or removes our finalizer. Returns the newest version of the object that it has seen, or None if there is no newer one.
 
-    Both methods return the newest version of the object that they received; None if they received none.
+    The patch tests the resourceVersion, so that the finalizers of others are never overwritten. A new object with the same name
+    is not changed. Adding may be needed again at any time, because `kubectl replace` removes the finalizer.
     """
-
-    def __init__(self, client: KubeClient, namespace: str, name: str, uid: str) -> None:
-        self._client = client
-        self._namespace, self._name, self._uid = namespace, name, uid
-
-    async def add(self, body: Body) -> Body | None:
-        """Add it if it is missing. `kubectl replace` may have removed it."""
-        finalizers = list(body["metadata"].get("finalizers") or ())
-        return None if FINALIZER in finalizers else await self._set(body, [*finalizers, FINALIZER])
-
-    async def remove(self, body: Body) -> Body | None:
-        """Remove it. Other finalizers stay."""
-        finalizers = list(body["metadata"].get("finalizers") or ())
-        return await self._set(body, [f for f in finalizers if f != FINALIZER]) if FINALIZER in finalizers else None
-
-    async def _set(self, body: Body, finalizers: list[str]) -> Body | None:
+    meta = body["metadata"]
+    if (FINALIZER in (meta.get("finalizers") or ())) == present:
+        return None
+    newest: Body | None = None
+    for _ in range(ATTEMPTS):
+        others = [finalizer for finalizer in meta.get("finalizers") or () if finalizer != FINALIZER]
         patch = [
-            {"op": "test", "path": "/metadata/resourceVersion", "value": body["metadata"]["resourceVersion"]},
-            {"op": "add", "path": "/metadata/finalizers", "value": finalizers},
+            {"op": "test", "path": "/metadata/resourceVersion", "value": meta["resourceVersion"]},
+            {"op": "add", "path": "/metadata/finalizers", "value": [*others, FINALIZER] if present else others},
         ]
-        newest: Body | None = None
-        for _ in range(ATTEMPTS):
-            try:
-                return await self._client.patch(SEALCLUSTERS, self._name, patch, self._namespace)
-            except Conflict:
-                current = await self._client.find(SEALCLUSTERS, self._name, self._namespace)
-                if current is None or current["metadata"]["uid"] != self._uid:
-                    return newest
-                newest = current
-                patch[0]["value"] = current["metadata"]["resourceVersion"]
-                others = [f for f in current["metadata"].get("finalizers") or () if f != FINALIZER]
-                if FINALIZER in finalizers and current["metadata"].get("deletionTimestamp"):
-                    return newest  # finalizers cannot be added during deletion; the watch event for it will follow
-                patch[1]["value"] = [*others, FINALIZER] if FINALIZER in finalizers else others
-            except NotFound:
+        try:
+            return await client.patch(SEALCLUSTERS, meta["name"], patch, meta["namespace"])
+        except Conflict:
+            current = await client.find(SEALCLUSTERS, meta["name"], meta["namespace"])
+            if current is None or current["metadata"]["uid"] != meta["uid"]:
                 return newest
-        return newest
+            newest, meta = current, current["metadata"]
+            if present and meta.get("deletionTimestamp"):
+                return newest  # finalizers cannot be added during deletion; the watch event for it will follow
+        except NotFound:
+            return newest
+    return newest

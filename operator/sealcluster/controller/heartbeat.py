@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from sealcluster.core.errors import SealError
 from sealcluster.kube.errors import Refused
-from sealcluster.kube.lease import Lease, LeaseStore, lease_time
+from sealcluster.kube.lease import Lease, LeaseStore, micro_time
 from sealcluster.kube.presence import RENEWALS
 from sealcluster.status.conditions import moment
 
@@ -60,7 +60,7 @@ async def _write(store: LeaseStore, holder: str, now: float) -> SealError | None
     """Write the holder and the time into the Lease. Return the error if that fails."""
     try:
         found = await store.read() or Lease()
-        await store.write(replace(found, holder=holder, seconds=LEASE_SECONDS, renewed=lease_time(moment(now)), members={}))
+        await store.write(replace(found, holder=holder, seconds=LEASE_SECONDS, renewed=micro_time(moment(now)), members={}))
     except SealError as error:
         return error
     return None

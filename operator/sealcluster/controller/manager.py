@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections.abc import Mapping, Sequence
+from dataclasses import KW_ONLY, dataclass
 from typing import Any
 
 from sealcluster.api import RemovalApproval
@@ -19,29 +20,24 @@ from sealcluster.kube.client import KubeClient
 from sealcluster.kube.packed_status import with_packed_status
 
 
+@dataclass(eq=False, repr=False)
 class Manager:
     """Everything is called in the main event loop. If `argocd_namespace` is set, Ready clusters are also registered in Argo CD."""
 
-    def __init__(
-        self,
-        client: KubeClient,
-        adapters: Adapters,
-        instance: str,
-        argocd_namespace: str = "",
-        namespaces: Sequence[str] = (),
-        *,
-        own_cluster: tuple[str, str] | None = None,
-        removal_approval: RemovalApproval = RemovalApproval.NEVER,
-        argocd_labels: Sequence[str] = (),
-    ) -> None:
-        """`own_cluster`: namespace and name of the SealCluster of the cluster in which this operator runs."""
+    client: KubeClient
+    adapters: Adapters
+    instance: str
+    argocd_namespace: str = ""
+    namespaces: Sequence[str] = ()
+    _: KW_ONLY
+    own_cluster: tuple[str, str] | None = None
+    """Namespace and name of the SealCluster of the cluster in which this operator runs."""
+    removal_approval: RemovalApproval = RemovalApproval.NEVER
+    argocd_labels: Sequence[str] = ()
+
+    def __post_init__(self) -> None:
         self.lease = ""
         """The Lease that this operator renews, as NAMESPACE/NAME; empty if there is none. Set it before the first event."""
-        self._own_cluster = own_cluster
-        self._removal_approval = removal_approval
-        self._client = client
-        self._adapters = adapters
-        self._instance = instance
         self._durations = PhaseDurations()
         self._pace = Pace()
         self._shards = ALL_SHARDS
@@ -53,8 +49,8 @@ class Manager:
         """Reconcilers whose shards are no longer ours, until they have ended."""
         self._closing = False
         self._argocd = (
-            ArgoCDRegistrar(client, adapters.clock, argocd_namespace, self._endpoint, namespaces, argocd_labels)
-            if argocd_namespace
+            ArgoCDRegistrar(self.client, self.adapters.clock, self.argocd_namespace, self._endpoint, self.namespaces, self.argocd_labels)
+            if self.argocd_namespace
             else None
         )
 
@@ -105,17 +101,17 @@ class Manager:
             reconciler = None
         if reconciler is None:
             reconciler = Reconciler(
-                self._client,
-                self._adapters,
-                self._instance,
+                self.client,
+                self.adapters,
+                self.instance,
                 body,
                 self._durations,
                 self._pace,
                 self._gone,
                 inherited=inherited,
-                inside=key == self._own_cluster,
+                inside=key == self.own_cluster,
                 lease=self.lease,
-                removal_approval=self._removal_approval,
+                removal_approval=self.removal_approval,
             )
             self._reconcilers[key] = reconciler
         reconciler.update(body)
@@ -156,7 +152,7 @@ class Manager:
 
     def traffic(self) -> Mapping[str, int]:
         """Number of SSH connections and commands since the process started, for metrics."""
-        return self._adapters.traffic()
+        return self.adapters.traffic()
 
     def durations(self) -> Mapping[tuple[str, str], Histogram]:
         """Durations of phases since the process started, by phase and outcome, for metrics."""
@@ -169,7 +165,7 @@ class Manager:
         if self._argocd is not None:
             await self._argocd.close()
         await asyncio.gather(*(reconciler.ended() for reconciler in self._stopping))
-        await self._adapters.close()
+        await self.adapters.close()
 
     def _endpoint(self, namespace: str, name: str) -> str:
         """The API address that the cluster's engine verified last; empty if no API server answers now."""

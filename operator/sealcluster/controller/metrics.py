@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from itertools import accumulate
 
 from prometheus_client import CollectorRegistry, Gauge, GCCollector, PlatformCollector, ProcessCollector
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, HistogramMetricFamily, Metric
-from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
+from prometheus_client.exposition import generate_latest
 from prometheus_client.registry import Collector
 
 from sealcluster.api import duration
@@ -24,7 +25,6 @@ from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.names import POWER
 from sealcluster.rules.power.messages import unusable_bmcs
 
-CONTENT_TYPE = CONTENT_TYPE_LATEST
 OBJECT = ("namespace", "name")
 _TRAFFIC_HELP = {"connections": "SSH connections opened.", "commands": "Commands sent over SSH."}
 Durations = Callable[[], Mapping[tuple[str, str], Histogram]]
@@ -143,35 +143,34 @@ def _duration_histogram(durations: Mapping[tuple[str, str], Histogram]) -> Itera
     yield family
 
 
+@dataclass(eq=False, repr=False)
 class Metrics(Collector):
     """All metrics of the process."""
 
-    def __init__(
-        self,
-        reports: Callable[[], Sequence[Report]],
-        traffic: Callable[[], Mapping[str, int]] = dict,
-        durations: Durations = dict,
-        share: Callable[[], float] = float,
-    ) -> None:
-        self._reports, self._traffic, self._durations = reports, traffic, durations
+    reports: Callable[[], Sequence[Report]]
+    traffic: Callable[[], Mapping[str, int]] = dict
+    durations: Durations = dict
+    share: Callable[[], float] = float
+
+    def __post_init__(self) -> None:
         self._registry = CollectorRegistry(auto_describe=False)
         for collector in (ProcessCollector, PlatformCollector, GCCollector):
             collector(registry=self._registry)
         Gauge(
             "sealcluster_share", "Share of the SealClusters that this process manages, from 0 to 1.", registry=self._registry
-        ).set_function(share)
+        ).set_function(self.share)
         self._registry.register(self)
 
     def collect(self) -> Iterable[Metric]:
         """Yield the current values of SealCluster's own metrics."""
-        reports = self._reports()
+        reports = self.reports()
         for gauges in (_cluster_gauges, _etcd_gauges, _add_on_gauges, _end_of_life_gauge):
             yield from gauges(reports)
-        yield from _traffic_counters(self._traffic())
-        yield from _duration_histogram(self._durations())
+        yield from _traffic_counters(self.traffic())
+        yield from _duration_histogram(self.durations())
 
     def text(self) -> bytes:
-        """Return the response to a scrape, in the format `CONTENT_TYPE`."""
+        """Return the response to a scrape, in Prometheus' text format."""
         return generate_latest(self._registry)
 
 

@@ -61,7 +61,7 @@ class PhaseClock:
         """Return the phases that ended with this report, and remember those that began. Times have whole seconds, as in the status."""
         outcomes = {phase: outcome for phase in self._since if (outcome := self._outcome(phase, report)) is not None}
         ended = [self._end(phase, outcome, now) for phase, outcome in outcomes.items()]
-        if not _stopped(report):
+        if not report.view.spec.paused and not report.blocked:
             for action in report.running.values():
                 if action.phase in report.plans and report.plans[action.phase].actions:
                     self._since.setdefault(action.phase, now.replace(microsecond=0))
@@ -114,7 +114,3 @@ class PhaseDurations:
     def found(self) -> Mapping[tuple[str, str], Histogram]:
         """By phase and outcome."""
         return self._found
-
-
-def _stopped(report: Report) -> bool:
-    return report.view.spec.paused or report.blocked

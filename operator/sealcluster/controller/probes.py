@@ -2,43 +2,34 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
 
 from aiohttp import web
+from prometheus_client import CONTENT_TYPE_LATEST
 
 Health = Callable[[], str]
 """Returns what is wrong, or an empty string if nothing is."""
 
 
-class ProbeServer:
-    """Serves ``/healthz``, ``/readyz`` (200, or 503 with the cause) and ``/metrics`` while used as a context manager."""
+@asynccontextmanager
+async def serve_probes(address: str, port: int, *, alive: Health, ready: Health, metrics: Callable[[], bytes]) -> AsyncIterator[int]:
+    """Serves /healthz, /readyz and /metrics. Yields the port, which the system chooses if `port` is 0."""
 
-    def __init__(self, address: str, port: int, *, alive: Health, ready: Health, metrics: Callable[[], tuple[bytes, str]]) -> None:
-        self._address = address
-        self._port = port
-        self._metrics = metrics
-        application = web.Application()
-        application.router.add_get("/healthz", _probe(alive))
-        application.router.add_get("/readyz", _probe(ready))
-        application.router.add_get("/metrics", self._serve_metrics)
-        self._runner = web.AppRunner(application, access_log=None)
+    async def serve_metrics(request: web.Request) -> web.Response:
+        return web.Response(body=metrics(), headers={"Content-Type": CONTENT_TYPE_LATEST})
 
-    @property
-    def port(self) -> int:
-        """The port on which it listens."""
-        return int(self._runner.addresses[0][1])
-
-    async def __aenter__(self) -> ProbeServer:
-        await self._runner.setup()
-        await web.TCPSite(self._runner, self._address, self._port).start()
-        return self
-
-    async def __aexit__(self, *_: object) -> None:
-        await self._runner.cleanup()
-
-    async def _serve_metrics(self, request: web.Request) -> web.Response:
-        text, content_type = self._metrics()
-        return web.Response(body=text, headers={"Content-Type": content_type})
+    application = web.Application()
+    application.router.add_get("/healthz", _probe(alive))
+    application.router.add_get("/readyz", _probe(ready))
+    application.router.add_get("/metrics", serve_metrics)
+    runner = web.AppRunner(application, access_log=None)
+    await runner.setup()
+    try:
+        await web.TCPSite(runner, address, port).start()
+        yield int(runner.addresses[0][1])
+    finally:
+        await runner.cleanup()
 
 
 def _probe(health: Health) -> Callable[[web.Request], Awaitable[web.StreamResponse]]:

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import KW_ONLY, dataclass
 from typing import Any, Protocol
 
 from sealcluster.api import (
@@ -26,7 +27,7 @@ from sealcluster.api.field_errors import FieldError
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.api.validation.immutable_fields import validate_change
 from sealcluster.api.validation.spec import validate
-from sealcluster.controller.finalizer import Body, Finalizer
+from sealcluster.controller.finalizer import Body, set_finalizer
 from sealcluster.controller.logs import log_crash
 from sealcluster.controller.phase_durations import PhaseDurations
 from sealcluster.controller.preflight_log import PreflightLog
@@ -75,6 +76,7 @@ class Adapters(Protocol):
         """Close all connections."""
 
 
+@dataclass(eq=False, repr=False)
 class Reconciler:
     """Runs one task for the object with this UID, until the object is gone or `stop` is called. `gone` is called if the watch did not tell us.
 
@@ -83,42 +85,29 @@ class Reconciler:
     `removal_approval`: the removals of hosts that need an approval whatever the spec says.
     """
 
-    def __init__(
-        self,
-        client: KubeClient,
-        adapters: Adapters,
-        instance: str,
-        body: Body,
-        durations: PhaseDurations,
-        pace: Pace,
-        gone: Callable[[Reconciler], None],
-        *,
-        inherited: bool = False,
-        inside: bool = False,
-        lease: str = "",
-        removal_approval: RemovalApproval = RemovalApproval.NEVER,
-    ) -> None:
-        meta = body["metadata"]
+    client: KubeClient
+    adapters: Adapters
+    instance: str
+    body: Body
+    durations: PhaseDurations
+    pace: Pace
+    gone: Callable[[Reconciler], None]
+    _: KW_ONLY
+    inherited: bool = False
+    inside: bool = False
+    lease: str = ""
+    removal_approval: RemovalApproval = RemovalApproval.NEVER
+
+    def __post_init__(self) -> None:
+        meta = self.body["metadata"]
         self.namespace, self.name, self.uid = str(meta["namespace"]), str(meta["name"]), str(meta["uid"])
         self.report: Report | None = None
         """The last report of the engine."""
-        self._client = client
-        self._adapters = adapters
-        self._instance = instance
-        self._pace = pace
-        self._gone = gone
-        self._inherited = inherited
-        self._inside = inside
-        self._lease = lease
-        self._removal_approval = removal_approval
-        self._body: Body = body
         self._changed = asyncio.Event()
-        self._management = KubeManagement(client, self.namespace, self.name)
-        self._events = EventRecorder(client, adapters.clock, self.namespace, self.name, self.uid, instance)
-        self._durations = durations
-        self._status = StatusReporter(body, self._events, adapters.clock, durations, lease)
+        self._management = KubeManagement(self.client, self.namespace, self.name)
+        self._events = EventRecorder(self.client, self.adapters.clock, self.namespace, self.name, self.uid, self.instance)
+        self._status = StatusReporter(self.body, self._events, self.adapters.clock, self.durations, self.lease)
         self._preflight = PreflightLog(self._management)
-        self._finalizer = Finalizer(client, self.namespace, self.name, self.uid)
         self._engine: Engine | None = None
         self._engine_task: asyncio.Task[Report] | None = None
         self._created_from: Mapping[str, str] = {}
@@ -154,7 +143,7 @@ class Reconciler:
 
     def update(self, body: Body) -> None:
         """Take the newest version of the object."""
-        self._body = body
+        self.body = body
         if self._status.writer is not None:
             self._status.writer.seen(body)
         self._changed.set()
@@ -171,20 +160,18 @@ class Reconciler:
     async def _run(self) -> None:
         while await self._work():
             await self._stand_by()
-        self._gone(self)
+        self.gone(self)
 
     async def _work(self) -> bool:
         """Reconcile until the object is gone. Returns True if another operator took the cluster over before."""
-        writer = StatusWriter(
-            self._client, self._adapters.clock, self.namespace, self.name, self.uid, status_in(self._body), self._is_owner
-        )
+        writer = StatusWriter(self.client, self.adapters.clock, self.namespace, self.name, self.uid, status_in(self.body), self._is_owner)
         async with writer:
             self._status.writer = writer
             try:
                 while not writer.gone and not self._fenced:
                     self._changed.clear()
                     try:
-                        if self._inherited and not await self._exists():
+                        if self.inherited and not await self._exists():
                             return False
                         await self._reconcile()
                         if not await self._wait():
@@ -197,8 +184,8 @@ class Reconciler:
 
     async def _exists(self) -> bool:
         """Read the object once. An engine without an object would create the cluster again."""
-        found = await self._client.find(SEALCLUSTERS, self.name, self.namespace)
-        self._inherited = False
+        found = await self.client.find(SEALCLUSTERS, self.name, self.namespace)
+        self.inherited = False
         return found is not None and found["metadata"]["uid"] == self.uid
 
     async def _wait(self) -> bool:
@@ -208,7 +195,7 @@ class Reconciler:
         if self._engine_task is not None:
             tasks.add(self._engine_task)
         try:
-            while not (await asyncio.wait(tasks, timeout=EXISTENCE_SECONDS * self._pace.factor(), return_when=asyncio.FIRST_COMPLETED))[0]:
+            while not (await asyncio.wait(tasks, timeout=EXISTENCE_SECONDS * self.pace.factor(), return_when=asyncio.FIRST_COMPLETED))[0]:
                 try:
                     if not await self._exists():
                         return False
@@ -221,7 +208,7 @@ class Reconciler:
         return True
 
     async def _reconcile(self) -> None:
-        meta = self._body["metadata"]
+        meta = self.body["metadata"]
         generation = int(meta.get("generation", 1))
         self._status.seen(generation, deleting=bool(meta.get("deletionTimestamp")))
         self._management.deleting = bool(meta.get("deletionTimestamp"))
@@ -233,7 +220,7 @@ class Reconciler:
             await self._leave_to_command_line(f"the command line has taken the cluster back, so nothing is done here; {remedy}")
             return
         try:
-            cluster = parse({**self._body, "status": {}})  # another release may have written values that this one does not know
+            cluster = parse({**self.body, "status": {}})  # another release may have written values that this one does not know
         except InvalidSealCluster as error:
             if meta.get("deletionTimestamp") and await self._needs_no_reset():
                 await self._release()
@@ -244,7 +231,7 @@ class Reconciler:
             if await self._delete_without_engine(cluster):
                 return
         else:
-            await self._update_finalizer(self._finalizer.add)
+            await self._update_finalizer(present=True)
             if errors := await self._errors(cluster):
                 await self._refuse(errors)
                 return
@@ -263,7 +250,7 @@ class Reconciler:
         """Report a failure that may be temporary, and reconcile again after a pause."""
         log.warning("%s; retrying in %g s", message, RETRY_SECONDS, extra=self._log_fields)
         self._status.trouble(reason, message)
-        await self._adapters.clock.sleep(RETRY_SECONDS)
+        await self.adapters.clock.sleep(RETRY_SECONDS)
         self._changed.set()
 
     # --- other operators ---------------------------------------------------------------------------------------
@@ -271,7 +258,7 @@ class Reconciler:
         """Return False, and stop working, if another operator has taken the cluster over."""
         known = self.report.view.state if self.report is not None else None
         record, _ = await self._management.load_state() if known is not None else (None, "")
-        if known is None or record is None or record.fence <= known.fence or record.holder == self._instance:
+        if known is None or record is None or record.fence <= known.fence or record.holder == self.instance:
             return True
         self._superseded(f"another operator ({record.holder}) now manages this cluster, with fencing number {record.fence}")
         return False
@@ -296,28 +283,28 @@ class Reconciler:
         before = None
         while (now := await self._traces()) is None or now != before:
             before = now
-            await self._adapters.clock.sleep(STAND_BY_SECONDS)
+            await self.adapters.clock.sleep(STAND_BY_SECONDS)
         log.warning("resuming work on the cluster: nobody has worked on it for %g s", STAND_BY_SECONDS, extra=self._log_fields)
         # It continues from the other one's status.
-        self._status = StatusReporter(self._body, self._events, self._adapters.clock, self._durations, self._lease)
-        self._fenced, self._inherited = False, True
+        self._status = StatusReporter(self.body, self._events, self.adapters.clock, self.durations, self.lease)
+        self._fenced, self.inherited = False, True
 
     async def _traces(self) -> tuple[str, Any] | None:
         """Read what an operator changes while it works: the state record and the status. None if the API server does not answer."""
         try:
             _, version = await self._management.load_state()
-            found = await self._client.find(SEALCLUSTERS, self.name, self.namespace)
+            found = await self.client.find(SEALCLUSTERS, self.name, self.namespace)
         except SealError as error:
             log.warning("looking for another operator: %s", error.message, extra=self._log_fields)
             return None
-        self._body = found or self._body  # the watch may be late, and our next status continues from this one
-        return version, status_in(self._body)
+        self.body = found or self.body  # the watch may be late, and our next status continues from this one
+        return version, status_in(self.body)
 
     # --- validation --------------------------------------------------------------------------------------------
     async def _errors(self, cluster: SealCluster) -> list[FieldError]:
         """Return why the spec is refused; empty if it is accepted."""
         errors = validate(cluster.spec) or await self._type_errors(cluster) or await self._immutable_field_errors(cluster)
-        if errors or not self._inside or cluster.spec == self._accepted:
+        if errors or not self.inside or cluster.spec == self._accepted:
             return errors
         record, _ = await self._management.load_state()
         before = accepted_spec(record)
@@ -337,7 +324,7 @@ class Reconciler:
             await self._stop_engine()
             self._status.refuse(errors[0].reason, message)
             return
-        if (self._body.get("spec") or {}).get("paused") is True:  # a pause holds whatever else is wrong
+        if (self.body.get("spec") or {}).get("paused") is True:  # a pause holds whatever else is wrong
             spec = spec.model_copy(update={"paused": True})
         self._manage(spec, Problem(errors[0].reason, f"{message}; the previous spec stays in force", cluster=True))
 
@@ -365,7 +352,7 @@ class Reconciler:
     # --- deletion ----------------------------------------------------------------------------------------------
     async def _needs_no_reset(self) -> bool:
         """For an unreadable object that is being deleted: True if no host has to be cleaned. Otherwise such an object could never be removed."""
-        return (self._body.get("spec") or {}).get("deletionPolicy") != "Reset" or not await self._has_state_record()
+        return (self.body.get("spec") or {}).get("deletionPolicy") != "Reset" or not await self._has_state_record()
 
     async def _delete_without_engine(self, cluster: SealCluster) -> bool:
         """Handle the deletion if no host has to be cleaned. Returns False if an engine is needed."""
@@ -379,7 +366,7 @@ class Reconciler:
             else:
                 await self._purge()
                 await self._release()
-        elif self._inside and cluster.spec.deletion_policy is DeletionPolicy.RESET:
+        elif self.inside and cluster.spec.deletion_policy is DeletionPolicy.RESET:
             reset = command_line_remedy(self.name, f"sealcluster delete {self.name} --reset")
             keep = "to keep the cluster and delete only this object, set spec.deletionPolicy to Retain"
             await self._leave_to_command_line(f"the operator cannot clean the hosts on which it runs; {reset}; {keep}")
@@ -395,8 +382,8 @@ class Reconciler:
         self._status.deleting()  # before the first await, so that it is written together with the new generation
         await self._stop_engine()
         await self._management.keep_secrets(frozenset())  # nothing will be cleaned
-        if FINALIZER in (self._body["metadata"].get("finalizers") or ()):
-            await self._events.normal(
+        if FINALIZER in (self.body["metadata"].get("finalizers") or ()):
+            await self._events.record(
                 "Retained",
                 "the cluster keeps running. Its state record and CAs stay in Secrets: apply the same object to manage it again",
             )
@@ -411,18 +398,18 @@ class Reconciler:
         """Remove our finalizer. The status is reported as well, because another finalizer may keep the object."""
         self._status.deleting()
         await self._stop_engine()
-        await self._update_finalizer(self._finalizer.remove)
+        await self._update_finalizer(present=False)
 
-    async def _update_finalizer(self, change: Callable[[Body], Awaitable[Body | None]]) -> None:
+    async def _update_finalizer(self, *, present: bool) -> None:
         """Continue with the object that the API server returned, unless a watch event arrived first: it may have a later version."""
-        before = self._body
-        changed = await change(before)
-        if changed is not None and self._body is before:
-            self._body = changed
+        before = self.body
+        changed = await set_finalizer(self.client, before, present=present)
+        if changed is not None and self.body is before:
+            self.body = changed
 
     # --- the engine --------------------------------------------------------------------------------------------
     def _desired(self, spec: SealClusterSpec, refused: Problem | None) -> Desired:
-        meta = self._body["metadata"]
+        meta = self.body["metadata"]
         annotations = dict(meta.get("annotations") or {})
         return Desired(
             name=self.name,
@@ -434,16 +421,16 @@ class Reconciler:
             labels=dict(meta.get("labels") or {}),
             retry=annotations.get(RETRY_ANNOTATION, ""),
             refused=refused,
-            managed_by=ManagedBy.OWN_OPERATOR if self._inside else ManagedBy.OUTSIDE_OPERATOR,
-            removal_approval=self._removal_approval,
+            managed_by=ManagedBy.OWN_OPERATOR if self.inside else ManagedBy.OUTSIDE_OPERATOR,
+            removal_approval=self.removal_approval,
         )
 
     def _start_engine(self, desired: Desired) -> None:
-        ports = self._adapters.ports(self._management)
-        engine = Engine(desired, ports, holder=self._instance, listener=self._on_report, pace=self._pace)
+        ports = self.adapters.ports(self._management)
+        engine = Engine(desired, ports, holder=self.instance, listener=self._on_report, pace=self.pace)
         self._status.resume()
         self._engine = engine
-        self._engine_task = asyncio.create_task(engine.run(_released), name=f"engine {self.namespace}/{self.name}")
+        self._engine_task = asyncio.create_task(engine.run(lambda report: report.released), name=f"engine {self.namespace}/{self.name}")
 
     async def _stop_engine(self) -> None:
         if self._engine_task is not None:
@@ -462,11 +449,11 @@ class Reconciler:
                 await self._purge()
             except SealError as failure:
                 log.warning("%s; retrying in %g s", failure.message, RETRY_SECONDS, extra=self._log_fields)
-                await self._adapters.clock.sleep(RETRY_SECONDS)
+                await self.adapters.clock.sleep(RETRY_SECONDS)
                 self._changed.set()
                 return
             self._purged = True
-            await self._events.normal("Released", "no host belongs to this SealCluster any more")
+            await self._events.record("Released", "no host belongs to this SealCluster any more")
             await self._release()
         elif isinstance(error, Fenced):
             self._superseded(error.message)
@@ -489,7 +476,3 @@ class Reconciler:
                 log.exception("%s", message, extra=self._log_fields)
             self._status_error = message
             self._status.trouble(Reason.INTERNAL_ERROR, message)
-
-
-def _released(report: Report) -> bool:
-    return report.released

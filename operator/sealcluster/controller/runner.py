@@ -6,19 +6,18 @@ import asyncio
 import logging
 import signal
 import time
-from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
-from typing import Any
 
 from sealcluster.api import GROUP, PLURAL, VERSION
 from sealcluster.controller.event_source import EventSource
 from sealcluster.controller.heartbeat import heartbeat
 from sealcluster.controller.logs import configure
 from sealcluster.controller.manager import Manager
-from sealcluster.controller.metrics import CONTENT_TYPE, Metrics
+from sealcluster.controller.metrics import Metrics
 from sealcluster.controller.phase_durations import Histogram
-from sealcluster.controller.probes import ProbeServer
+from sealcluster.controller.probes import serve_probes
 from sealcluster.controller.settings import Settings
 from sealcluster.controller.sharing import ALL_SHARDS, SHARDS, STRETCH_INSIDE, end_process
 from sealcluster.controller.sharing_thread import SharingThread
@@ -27,6 +26,7 @@ from sealcluster.engine import Report
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import NotFound
 from sealcluster.kube.lease import LeaseStore
+from sealcluster.kube.status import first_of
 from sealcluster.kube.transport import Transport
 from sealcluster.ui.clusters import KubeReader
 from sealcluster.ui.server import Pages, Server
@@ -84,19 +84,15 @@ class Operator:
         """Run until `stop` is set."""
         settings = self._settings
         transport = await self._connect()
-        if settings.own_cluster is not None and (path := (await transport.identity()).ca_path):
+        if settings.own_cluster is not None and (path := transport.configuration.ssl_ca_cert):
             self._authorities = Path(path), await asyncio.to_thread(Path(path).read_bytes)
         metrics = Metrics(self._reports, self._traffic, self._durations, self._share)
         try:
-            probes = ProbeServer(
-                settings.listen_address,
-                settings.listen_port,
-                alive=self._not_alive,
-                ready=self._not_ready,
-                metrics=lambda: (metrics.text(), CONTENT_TYPE),
+            probes = serve_probes(
+                settings.listen_address, settings.listen_port, alive=self._not_alive, ready=self._not_ready, metrics=metrics.text
             )
-            async with probes, self._live_page(transport):
-                self.port = probes.port
+            async with probes as port, self._live_page(transport):
+                self.port = port
                 client = KubeClient(transport)
                 if not await self._wait_for_crd(client, stop):
                     return
@@ -109,7 +105,7 @@ class Operator:
                     self._connect, settings.lease, settings.instance, self._assign, self._lost, stretch, settings.namespaces
                 )
                 async with self._sharing:
-                    await _first(stop.wait(), self._sharing.join())
+                    await first_of(stop.wait(), self._sharing.join())
                     if stop.is_set() or await self._manage(client, transport, stop, "/".join(settings.lease)):
                         await self._sharing.leave()
         finally:
@@ -154,13 +150,13 @@ class Operator:
         self._manager.lease = lease
         self._manager.assign(self._shards)
         while await self._wait_for_crd(client, stop):
-            self._source = EventSource(self._manager.on_event, transport.identity, self._settings.namespaces)
+            self._source = EventSource(self._manager.on_event, transport, self._settings.namespaces)
             self._source.start()
             log.info("watching %s", ", ".join(self._settings.namespaces) or "all namespaces")
-            await _first(stop.wait(), self._source.ended.wait())
+            await first_of(stop.wait(), self._source.ended.wait())
             if not stop.is_set():
                 log.warning("the watch ended; restarting it in %g s. Running actions continue", RESTART_SECONDS)
-                await _first(stop.wait(), asyncio.sleep(RESTART_SECONDS))
+                await first_of(stop.wait(), asyncio.sleep(RESTART_SECONDS))
         if self._source is not None:
             await self._source.stop(self._settings.exit_seconds / 2)
         try:
@@ -185,7 +181,7 @@ class Operator:
                 raise NotFound(f"{PLURAL} is not served")
             except SealError as error:
                 log.warning("waiting for the API server to serve %s.%s: %s", PLURAL, GROUP, error)
-            await _first(stop.wait(), asyncio.sleep(CRD_POLL))
+            await first_of(stop.wait(), asyncio.sleep(CRD_POLL))
         return False
 
     def _not_alive(self) -> str:
@@ -217,15 +213,3 @@ class Operator:
 
     def _durations(self) -> Mapping[tuple[str, str], Histogram]:
         return self._manager.durations() if self._manager is not None else {}
-
-
-async def _first(*waits: Coroutine[Any, Any, Any]) -> None:
-    """Return when one of them has ended, and cancel the others. Raises its exception."""
-    tasks = {asyncio.ensure_future(wait) for wait in waits}
-    try:
-        done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
-        for task in done:
-            task.result()
-    finally:
-        for task in tasks:
-            task.cancel()

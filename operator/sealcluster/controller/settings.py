@@ -17,17 +17,16 @@ from pydantic import AfterValidator, BeforeValidator, Field, InstanceOf, Validat
 from pydantic_settings import BaseSettings, SettingsConfigDict
 
 from sealcluster.api import RemovalApproval
+from sealcluster.api.scalars import QUANTITY_UNITS
 from sealcluster.api.validation.hosts import is_qualified
 from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.images.mirror import Mirror
+from sealcluster.images.settings import ImageSettings
 from sealcluster.kube.argocd import is_reserved
 
 PREFIX = "SEALCLUSTER_"
 _SERVICE_LINK = re.compile(r".*_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT(_\d+_(TCP|UDP|SCTP)(_\w+)?)?)")
 """Variables that Kubernetes sets for each Service in the namespace. Those of a Service named sealcluster-… begin with our prefix."""
-
-
-_UNITS = {"": 1, "k": 10**3, "M": 10**6, "G": 10**9, "T": 10**12, "Ki": 1 << 10, "Mi": 1 << 20, "Gi": 1 << 30, "Ti": 1 << 40}
 
 
 def _from_text(parse: Callable[[str], Any]) -> BeforeValidator:
@@ -39,7 +38,7 @@ def _bytes(text: str) -> int:
     match = re.fullmatch(r"([1-9][0-9]{0,17})([kMGT]|[KMGT]i)?", text)
     if match is None:
         raise ValueError("must be a size such as 40Gi")
-    return int(match[1]) * _UNITS[match[2] or ""]
+    return int(match[1]) * QUANTITY_UNITS[match[2] or ""]
 
 
 def _proxy(text: str) -> str:
@@ -143,6 +142,20 @@ class Settings(BaseSettings):
         except ValidationError as error:
             first = error.errors()[0]
             raise _wrong(PREFIX + str(first["loc"][0]).upper(), first["msg"].removeprefix("Value error, ")) from error
+
+    def for_images(self, read_ca: Callable[[Path], str]) -> ImageSettings:
+        """The settings of the adapters. Specs come from tenants, so they may name neither local addresses nor other files."""
+        return ImageSettings(
+            store=self.store,
+            archive_directory=self.archives,
+            allow_local_addresses=False,
+            plain_http=frozenset(self.insecure_registries),
+            extra_ca=read_ca(self.extra_ca) if self.extra_ca else "",
+            store_limit=self.store_limit,
+            proxy=self.proxy,
+            no_proxy=frozenset(self.no_proxy),
+            mirror=self.mirror,
+        )
 
 
 def _wrong(variable: str, cause: str) -> TerminalError:

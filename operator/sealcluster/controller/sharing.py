@@ -16,13 +16,13 @@ import os
 import secrets
 import zlib
 from collections.abc import Awaitable, Callable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
 from sealcluster.core.errors import SealError
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.kube.errors import Conflict
-from sealcluster.kube.lease import Lease, LeaseStore, Member, lease_time
+from sealcluster.kube.lease import Lease, LeaseStore, Member, micro_time
 
 SHARDS = 60
 """Up to six operators can share them evenly. A release with another number must use another annotation (`kube/lease.py`): operators that
@@ -112,7 +112,7 @@ class Shares:
         others = self._others(now)
         free = ALL_SHARDS - self.busy - frozenset().union(*(member.shards for member in others.values()))
         missing = max(0, self._share(others) - len(self.busy))
-        text = lease_time(date)
+        text = micro_time(date)
         members = {**others, self.identity: Member(self.busy | frozenset(sorted(free)[:missing]), text)}
         renewed = replace(self.lease, seconds=LEASE_SECONDS * self._stretch, renewed=text, members=members)
         if self.lease.holder in members:
@@ -166,6 +166,7 @@ def end_process(cause: str) -> None:
     os._exit(1)
 
 
+@dataclass(eq=False, repr=False)
 class Sharing:
     """Takes part for one process.
 
@@ -173,23 +174,18 @@ class Sharing:
     Otherwise, it is called again. `lost` is called with the cause if the process must end. `stretch` is a factor for all times of the Lease.
     """
 
-    def __init__(
-        self,
-        store: LeaseStore,
-        instance: str,
-        assign: Callable[[frozenset[int]], Awaitable[bool]],
-        lost: Callable[[str], None] = end_process,
-        stretch: int = 1,
-    ) -> None:
-        self._stretch = stretch
-        self._store = store
-        self._shares = Shares(f"{instance}_{secrets.token_hex(4)}", stretch)  # a restarted process is a new member
-        self._assign = assign
-        self._lost = lost
+    store: LeaseStore
+    instance: str
+    assign: Callable[[frozenset[int]], Awaitable[bool]]
+    lost: Callable[[str], None] = end_process
+    stretch: int = 1
+
+    def __post_init__(self) -> None:
+        self._shares = Shares(f"{self.instance}_{secrets.token_hex(4)}", self.stretch)  # a restarted process is a new member
         self._assignment: asyncio.Task[None] | None = None
         self._renewal: asyncio.Task[str] | None = None
         self._said: tuple[int, int] = (0, 0)
-        self.problem = f"{store} was not read yet"
+        self.problem = f"{self.store} was not read yet"
         """Why the last attempt failed; empty if it succeeded."""
         self.stands_by = False
         """True if the last attempt that succeeded found an operator that does not share."""
@@ -200,7 +196,7 @@ class Sharing:
         while pause:
             await asyncio.sleep(pause)
             pause = await self._attempt()
-        self._renewal = asyncio.create_task(self._renew(), name=f"renewal of {self._store}")
+        self._renewal = asyncio.create_task(self._renew(), name=f"renewal of {self.store}")
         self._renewal.add_done_callback(self._renewal_ended)
 
     async def leave(self) -> None:
@@ -214,15 +210,15 @@ class Sharing:
             while not await self._leave():
                 pass
         except SealError as error:
-            log.warning("%s; other operators replace this one after %d s", error, LEASE_SECONDS * self._stretch)
+            log.warning("%s; other operators replace this one after %d s", error, LEASE_SECONDS * self.stretch)
 
     async def _leave(self) -> bool:
         """Returns False if another operator has written the Lease at the same time."""
-        found = await self._store.read()
+        found = await self.store.read()
         if found is not None and self._shares.identity in found.members:
             self._shares.observe(found, monotonic())
             try:
-                await self._store.write(self._shares.without_me())
+                await self.store.write(self._shares.without_me())
             except Conflict:
                 return False
         return True
@@ -237,13 +233,13 @@ class Sharing:
                     await self._attempt()
                     deadline.reschedule(shares.valid_until)
         except TimeoutError:
-            return f"{self._store} was not renewed for {MEMBER_SECONDS * self._stretch:g} s"
-        return f"{shares.successor} has replaced this operator ({self._store})"
+            return f"{self.store} was not renewed for {MEMBER_SECONDS * self.stretch:g} s"
+        return f"{shares.successor} has replaced this operator ({self.store})"
 
     def _renewal_ended(self, renewal: asyncio.Task[str]) -> None:
         if not renewal.cancelled():
             error = renewal.exception()
-            self._lost(renewal.result() if error is None else f"renewing {self._store} crashed: {error!r}")
+            self.lost(renewal.result() if error is None else f"renewing {self.store} crashed: {error!r}")
 
     def _reassign(self) -> None:
         """Tell the process its shards, unless it has not answered yet. The renewal does not wait for the answer."""
@@ -260,7 +256,7 @@ class Sharing:
             log.info("%s works on %d of %d shards; operators: %d", shares.identity, said[0], SHARDS, said[1])
 
     async def _tell(self) -> None:
-        if await self._assign(self._shares.assigned):
+        if await self.assign(self._shares.assigned):
             self._shares.ending = frozenset()
 
     async def _attempt(self) -> float:
@@ -269,13 +265,13 @@ class Sharing:
         before = shares.lease.holder
         try:
             while True:
-                shares.observe(await self._store.read(), monotonic())
+                shares.observe(await self.store.read(), monotonic())
                 pause = min(shares.wait(monotonic()), RETRY_SECONDS)
                 if pause or shares.successor:
                     break
                 claim, sent = shares.claim(datetime.now(UTC), monotonic()), monotonic()
                 try:
-                    await self._store.write(claim)
+                    await self.store.write(claim)
                 except Conflict:
                     continue  # another member was faster. It pauses now, so this one succeeds after as many attempts as there are members
                 shares.written(claim, sent)

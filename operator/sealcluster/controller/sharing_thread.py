@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import threading
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from dataclasses import dataclass
 from typing import Any
 
 from sealcluster.controller.sharing import REQUEST_SECONDS, Sharing
@@ -16,26 +17,19 @@ from sealcluster.kube.lease import LeaseStore
 from sealcluster.kube.transport import Transport
 
 
+@dataclass(eq=False, repr=False)
 class SharingThread:
     """Use it in `async with`. `connect` and `lost` are called in the thread, `assign` in the loop that created this (see `Sharing`)."""
 
-    def __init__(
-        self,
-        connect: Callable[[], Awaitable[Transport]],
-        lease: tuple[str, str],
-        instance: str,
-        assign: Callable[[frozenset[int]], bool],
-        lost: Callable[[str], None],
-        stretch: int = 1,
-        watched: Sequence[str] = (),
-    ) -> None:
-        self._watched = watched
-        self._stretch = stretch
-        self._connect = connect
-        self._lease = lease
-        self._instance = instance
-        self._assign = assign
-        self._lost = lost
+    connect: Callable[[], Awaitable[Transport]]
+    lease: tuple[str, str]
+    instance: str
+    assign: Callable[[frozenset[int]], bool]
+    lost: Callable[[str], None]
+    stretch: int = 1
+    watched: Sequence[str] = ()
+
+    def __post_init__(self) -> None:
         self._transport: Transport | None = None
         self._sharing: Sharing | None = None
         self._main_loop = asyncio.get_running_loop()
@@ -77,16 +71,16 @@ class SharingThread:
 
     # --- in the thread -----------------------------------------------------------------------------------------
     async def _join(self) -> None:
-        self._transport = await self._connect()
-        client = KubeClient(self._transport, timeout=REQUEST_SECONDS * self._stretch, attempts=1)
+        self._transport = await self.connect()
+        client = KubeClient(self._transport, timeout=REQUEST_SECONDS * self.stretch, attempts=1)
         self._sharing = Sharing(
-            LeaseStore(client, *self._lease, self._watched), self._instance, self._assign_in_main_loop, self._lost, self._stretch
+            LeaseStore(client, *self.lease, self.watched), self.instance, self._assign_in_main_loop, self.lost, self.stretch
         )
         await self._sharing.join()
 
     async def _assign_in_main_loop(self, shards: frozenset[int]) -> bool:
         async def assign() -> bool:
-            return self._assign(shards)
+            return self.assign(shards)
 
         return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(assign(), self._main_loop))
 

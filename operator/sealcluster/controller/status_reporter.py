@@ -120,8 +120,7 @@ class StatusReporter:
         self._assess(Assessment(applied=not paused, paused=paused, deleting=True))
 
     def _event(self, reason: str, text: str, *, warning: bool) -> None:
-        record = self._events.warning if warning else self._events.normal
-        task = asyncio.create_task(record(reason, current_mask()(text)))
+        task = asyncio.create_task(self._events.record(reason, current_mask()(text), warning=warning))
         self._pending_events.add(task)
         task.add_done_callback(self._pending_events.discard)
 

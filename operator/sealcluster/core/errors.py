@@ -65,6 +65,12 @@ class JobFailed(TransientError):
     After any other error, even one with an exit code, the job may still be running.
     """
 
+    def for_good(self, message: str, reason: Reason, remedy: str) -> TerminalError:
+        """Return the same failure as one that is not retried."""
+        return TerminalError(
+            message, reason=reason, host=self.host, step=self.step, exit_code=self.exit_code, output=self.output, remedy=remedy
+        )
+
 
 class HostAnswers(TransientError):
     """The host cannot be observed, but it has answered: it has refused or closed the connection, or is too slow. So it runs."""

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from sealcluster.core.activities import Activity, host_activities
-from sealcluster.core.facts import HostFacts
+from sealcluster.core.facts import HostFacts, JournalEntry
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.plan import Problem
 from sealcluster.core.reuse import cached_property, with_clocks
@@ -203,6 +203,14 @@ class HostView:
     def done(self, step: str, digest: str | None = None) -> bool:
         """True if the host's journal has this step as done. False while the host is unreachable."""
         return self.facts is not None and self.facts.done(step, digest)
+
+    def last_run(self, step: str) -> JournalEntry | None:
+        """The latest entry of this step in the host's journal. None while the host is unreachable."""
+        return self.facts.journal.get(step) if self.facts is not None else None
+
+    def unfinished(self, step: str) -> bool:
+        """True if the last run of this step still runs, has failed or was interrupted."""
+        return self.last_run(step) is not None and not self.done(step)
 
     def running(self, step: str, digest: str) -> bool:
         """True while this very job runs on the host. A new operator then waits for its end and sends nothing."""

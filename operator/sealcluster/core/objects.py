@@ -103,9 +103,9 @@ def short_list(names: Sequence[str], most: int = 3) -> str:
     return text
 
 
-def printable(value: object) -> str:
+def printable(value: object, limit: int = MAX_TEXT) -> str:
     """Return a text from the cluster as one short line."""
-    return "".join(char if char.isprintable() else "?" for char in str(value).strip()[:MAX_TEXT])
+    return "".join(char if char.isprintable() else "?" for char in str(value).strip()[:limit])
 
 
 def field_at(value: object, *path: str) -> Any:

@@ -162,6 +162,11 @@ class ObservedCluster:
         """The host's clock, which its journal and its certificates go by. The operator's own clock may have jumped since the observation."""
         return host.clock if host.clock is not None else self.now + (host.facts.skew if host.facts is not None else 0.0)
 
+    def seconds_since(self, host: HostView, step: str) -> float:
+        """The age of the step's last run by the host's clock: infinite without one, and negative if that clock was wrong."""
+        entry = host.last_run(step)
+        return math.inf if entry is None else self.clock_of(host) - entry.time
+
     # --- what is under way -------------------------------------------------------------------------------------
     @cached_property
     def activities(self) -> frozenset[Activity]:
@@ -196,18 +201,12 @@ class ObservedCluster:
     def _renamed(self, host: HostView) -> bool:
         """True if the machine is still on record under another name. That host has to be released first."""
         owner = host.facts.owner if host.facts is not None else None
-        return (
-            owner is not None
-            and owner.cluster_id == self.state.cluster_id
-            and owner.name not in ("", host.name)
-            and (owner.name in self.state.inventory)
-        )
+        return owner is not None and self.owns(host) and owner.name not in ("", host.name) and owner.name in self.state.inventory
 
     def belongs_to_lost_control_plane(self, host: HostView) -> bool:
         """True for a host of the control plane that was given up as lost, while a new one is built. Nothing is changed on it."""
-        owner = host.facts.owner if host.facts is not None else None
         given_up = self.rebuilding and host.is_control_plane and host.entry is None
-        return given_up and owner is not None and owner.cluster_id == self.state.cluster_id
+        return given_up and self.owns(host)
 
     @cached_property
     def control_plane(self) -> tuple[HostView, ...]:
@@ -491,8 +490,7 @@ class ObservedCluster:
 
     def down(self, host: HostView) -> bool:
         """True if neither we nor the cluster's API server can reach the host. If only we cannot, it may still serve the other hosts."""
-        node = self.node(host)
-        return host.error is not None and self.cluster.reachable and (node is None or not node.ready)
+        return host.error is not None and self.cluster.reachable and not self.has_ready_node(host)
 
     @cached_property
     def _failing(self) -> frozenset[str]:
@@ -511,8 +509,7 @@ class ObservedCluster:
             if host.name not in self.cluster.ready_control_plane and not host.set_aside:
                 return for_health(f"the API server on {host.name}", host.name)
         for host in self.desired:
-            node = self.node(host)
-            if not host.set_aside and (node is None or not node.ready):
+            if not host.set_aside and not self.has_ready_node(host):
                 return for_health(f"node {host.name} to be Ready", host.name)
         return None if self.cluster.dns_ready else for_health("CoreDNS")
 

@@ -74,6 +74,15 @@ def open_request(state: StateRecord, annotations: Mapping[str, str], annotation:
     return "" if is_served(state, annotation, value) else value
 
 
+def open_acknowledgements(state: StateRecord, annotations: Mapping[str, str], annotation: str) -> list[str]:
+    """Return the acknowledgements in the annotation that are not served yet.
+
+    Each counts only once, because a machine that has joined again is not lost.
+    """
+    texts = (text.strip() for text in annotations.get(annotation, "").split(","))
+    return [text for text in texts if text and not is_served(state, annotation, text)]
+
+
 def unused_value(state: StateRecord, annotation: str, value: str) -> str:
     """A value that asks for the same, and that was not served yet. Remedies name it."""
     if not is_served(state, annotation, value):

@@ -143,14 +143,8 @@ class Updates:
         """Joined hosts that do not run the spec's images."""
         found = set()
         for host in self.view.hosts.values() if self.view.initialized else ():
-            revision = self.revisions.get(host.facts.arch) if host.facts is not None else None
-            if (
-                host.facts is not None
-                and revision is not None
-                and revision.images
-                and self.view.joined(host)
-                and not _runs(host.facts, revision)
-            ):
+            revision = self.revision(host)
+            if host.facts is not None and revision.images and self.view.joined(host) and not _runs(host.facts, revision):
                 found.add(host.name)
         return frozenset(found)
 

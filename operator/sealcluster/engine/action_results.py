@@ -11,7 +11,7 @@ from collections.abc import Set as AbstractSet
 from sealcluster.api.remedies import written_for
 from sealcluster.core.errors import SealError, StateConflict
 from sealcluster.core.plan import Action
-from sealcluster.engine.async_utils import monotonic
+from sealcluster.engine.async_utils import errors_in, monotonic
 from sealcluster.engine.backoff import failure
 from sealcluster.engine.failure_log import FailureLog
 from sealcluster.engine.observer import Observer
@@ -96,10 +96,7 @@ class ActionResults:
 
     def failed_together(self, action: Action, group: ExceptionGroup[Exception]) -> None:
         """Record that several tasks of the action have failed. The first error stands for all."""
-        innermost = group
-        while isinstance(innermost.exceptions[0], ExceptionGroup):
-            innermost = innermost.exceptions[0]
-        first = innermost.exceptions[0]
+        first = next(errors_in(group))
         if isinstance(first, SealError):
             self.failed(action, first)
             return

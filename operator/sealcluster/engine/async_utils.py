@@ -16,7 +16,7 @@ def monotonic() -> float:
 
 def decisive_error(group: ExceptionGroup[Exception]) -> Exception:
     """Return the one error of a group to raise: `Fenced`, else a bug of ours, else an expected failure."""
-    errors = list(_leaves(group))
+    errors = list(errors_in(group))
     for error in errors:
         if isinstance(error, Fenced):
             return error
@@ -26,11 +26,11 @@ def decisive_error(group: ExceptionGroup[Exception]) -> Exception:
     return errors[0]
 
 
-def _leaves(group: ExceptionGroup[Exception]) -> Iterator[Exception]:
+def errors_in(group: ExceptionGroup[Exception]) -> Iterator[Exception]:
     """Yield the errors of a group and of the groups nested in it."""
     for error in group.exceptions:
         if isinstance(error, ExceptionGroup):
-            yield from _leaves(error)
+            yield from errors_in(error)
         else:
             yield error
 

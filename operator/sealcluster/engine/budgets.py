@@ -3,34 +3,28 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import dataclass
 
 from sealcluster.core.plan import Action
 
+HOSTS = 50
+"""Hosts of one cluster that are observed or changed at the same time."""
+UPLOADS = 4
+"""Hosts that receive image content from this process at the same time."""
+DOWNLOADS = 2000
+"""Hosts that download content from one another at the same time.
 
-@dataclass(frozen=True, slots=True)
-class Limits:
-    """The limits of concurrency for one cluster."""
-
-    hosts: int = 50
-    """Hosts that are observed or changed at the same time."""
-    uploads: int = 4
-    """Hosts that receive image content from this process at the same time."""
-    downloads: int = 2000
-    """Hosts that download content from one another at the same time.
-
-    All take part at once, because they serve one another only while they download.
-    """
+All take part at once, because they serve one another only while they download.
+"""
 
 
 class Budgets:
     """The semaphores for observations, for uploads, for downloads between hosts, and for all other actions."""
 
-    def __init__(self, limits: Limits) -> None:
-        self.observe = asyncio.Semaphore(limits.hosts)
-        self._upload = asyncio.Semaphore(limits.uploads)
-        self._download = asyncio.Semaphore(limits.downloads)
-        self._other = asyncio.Semaphore(limits.hosts)
+    def __init__(self) -> None:
+        self.observe = asyncio.Semaphore(HOSTS)
+        self._upload = asyncio.Semaphore(UPLOADS)
+        self._download = asyncio.Semaphore(DOWNLOADS)
+        self._other = asyncio.Semaphore(HOSTS)
 
     def of(self, action: Action) -> asyncio.Semaphore:
         """Return the semaphore that the action must hold while it runs."""

@@ -24,7 +24,7 @@ from sealcluster.engine.action_results import CONFLICTS, ActionResults
 from sealcluster.engine.admission import admitted
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.background_observer import BackgroundObserver
-from sealcluster.engine.budgets import Budgets, Limits
+from sealcluster.engine.budgets import Budgets
 from sealcluster.engine.executor import Executor
 from sealcluster.engine.failure_log import FailureLog
 from sealcluster.engine.image_resolver import ImageResolver
@@ -71,15 +71,7 @@ class Engine:
     """Drives one cluster towards its desired state."""
 
     def __init__(
-        self,
-        desired: Desired,
-        ports: Ports,
-        *,
-        holder: str,
-        listener: Listener,
-        limits: Limits | None = None,
-        pace: Pace | None = None,
-        phases: Sequence[Phase] = PHASES,
+        self, desired: Desired, ports: Ports, *, holder: str, listener: Listener, pace: Pace | None = None, phases: Sequence[Phase] = PHASES
     ) -> None:
         """Wire the parts of the engine.
 
@@ -87,7 +79,7 @@ class Engine:
         """
         self._ports = ports
         self._state_store = StateStore(ports.management, holder)
-        self._observer = Observer(desired, ports, Budgets(limits or Limits()), self._state_store)
+        self._observer = Observer(desired, ports, Budgets(), self._state_store)
         self._wanted = desired
         self._follows_running_spec = False
         """True while the observer has the spec that ran instead of the wanted one."""

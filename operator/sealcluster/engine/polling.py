@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import zlib
 from collections.abc import Mapping
+from dataclasses import dataclass
 
 from sealcluster.core.plan import PhasePlan
 from sealcluster.core.view import ClusterView
@@ -58,22 +59,17 @@ class Pace:
         return max(1.0, sum(self._hosts.values()) / FULL_PACE)
 
 
+@dataclass(eq=False, repr=False)
 class Polling:
     """Times the observations by when something last changed and when everything was last observed."""
 
-    def __init__(
-        self,
-        observer: Observer,
-        scheduler: Scheduler,
-        background: BackgroundObserver,
-        resolver: ImageResolver,
-        pace: Pace,
-    ) -> None:
-        self._observer = observer
-        self._background = background
-        self._scheduler = scheduler
-        self._resolver = resolver
-        self._pace = pace
+    observer: Observer
+    scheduler: Scheduler
+    background: BackgroundObserver
+    resolver: ImageResolver
+    pace: Pace
+
+    def __post_init__(self) -> None:
         self._active_at = float("-inf")
         self._refreshed_at = float("-inf")
         self._idle_rounds = 0
@@ -96,18 +92,18 @@ class Polling:
         Planning costs more than a health check, so what depends on time alone then waits for the next observation of
         the hosts.
         """
-        return self._pace.factor() > 1 and self._refreshed_at <= moment
+        return self.pace.factor() > 1 and self._refreshed_at <= moment
 
     def interval(self, view: ClusterView, plans: Mapping[str, PhasePlan], report: Report) -> float:
         """Return the seconds until the next observation, if nothing happens before."""
-        if self._observer.network.undecided or report.awaits_add_on:
+        if self.observer.network.undecided or report.awaits_add_on:
             return POLL
         if report.ready:
-            return HEALTH * self._pace.factor()
+            return HEALTH * self.pace.factor()
         if view.spec.paused:
             return RESYNC
-        watching = bool(self._scheduler.blocked or _watched(view, plans))
-        busy = not self._scheduler.idle or watching or _is_unhealthy(view)
+        watching = bool(self.scheduler.blocked or _watched(view, plans))
+        busy = not self.scheduler.idle or watching or _is_unhealthy(view)
         if busy and self.settling(view.monotonic):
             return POLL
         seconds = min((retry_at - view.monotonic for retry_at in self._retry_times(view.monotonic)), default=RESYNC)
@@ -119,10 +115,10 @@ class Polling:
     def _retry_times(self, now: float) -> list[float]:
         """Return the times at which failed actions and unreachable hosts are to be tried again."""
         # A retry that was due in this pass runs or waits. It stays due, and would keep the loop at its quickest pace.
-        actions = [failure.retry_at for failure in self._observer.failures.values() if failure.retry_at > now]
-        unreachable = {name: seen for name, seen in self._observer.observations.items() if seen.error is not None}
+        actions = [failure.retry_at for failure in self.observer.failures.values() if failure.retry_at > now]
+        unreachable = {name: seen for name, seen in self.observer.observations.items() if seen.error is not None}
         # An attempt that is under way stays due until it ends, which takes long if the host is silent.
-        hosts = [now + POLL if self._background.is_observing(name) else seen.retry_at for name, seen in unreachable.items()]
+        hosts = [now + POLL if self.background.is_observing(name) else seen.retry_at for name, seen in unreachable.items()]
         return actions + hosts
 
     async def poll(self, view: ClusterView, plans: Mapping[str, PhasePlan], report: Report) -> None:
@@ -130,35 +126,35 @@ class Polling:
         now = monotonic()
         since_refresh = now - self._refreshed_at
         refresh_is_due = since_refresh >= _refresh_interval(view)
-        if report.ready and since_refresh < RESYNC * self._pace.factor():
-            await self._observer.observe_hosts(sorted(self._hosts_to_probe(now)))
-            await self._observer.observe_cluster()  # nothing else is going on that could wait for this
+        if report.ready and since_refresh < RESYNC * self.pace.factor():
+            await self.observer.observe_hosts(sorted(self._hosts_to_probe(now)))
+            await self.observer.observe_cluster()  # nothing else is going on that could wait for this
             return
         if report.ready:
             await self.refresh(records=self._records_due(view))
             return
-        if refresh_is_due and self._scheduler.idle and not self.settling(now):
+        if refresh_is_due and self.scheduler.idle and not self.settling(now):
             await self.refresh()
             return
         if view.problems:
-            await self._observer.load_records()
-        known = self._observer.observations
-        watched = self._scheduler.blocked | _watched(view, plans)
+            await self.observer.load_records()
+        known = self.observer.observations
+        watched = self.scheduler.blocked | _watched(view, plans)
         failing = {name for name, seen in known.items() if seen.error is not None and seen.retry_at <= now}
         under_repair = {name for name in self._under_repair(view, report) if now - known[name].observed_at >= REPAIR}
         stale = {name for name, seen in known.items() if now - seen.observed_at >= RESYNC}
-        due = (watched | failing | under_repair | stale) - self._scheduler.hosts
-        self._background.observe_hosts(sorted(due | self._hosts_to_probe(now)))
+        due = (watched | failing | under_repair | stale) - self.scheduler.hosts
+        self.background.observe_hosts(sorted(due | self._hosts_to_probe(now)))
         if view.initialized:
-            self._background.observe_cluster()
+            self.background.observe_cluster()
 
     def _hosts_to_probe(self, now: float) -> set[str]:
         """Return the hosts that are to probe the pod network now, or to repeat a failed test. Housekeeping does not postpone that."""
-        changing = {action.host for action in self._scheduler.changing.values()}
-        known, state = self._observer.observations, self._observer.state
+        changing = {action.host for action in self.scheduler.changing.values()}
+        known, state = self.observer.observations, self.observer.state
         sick = (name for name, seen in known.items() if seen.symptoms or state.is_treated(name))
         suspects = {name for name in sick if now - known[name].observed_at >= RETEST}
-        return suspects.union(self._observer.network.hosts_to_observe(now)) - changing
+        return suspects.union(self.observer.network.hosts_to_observe(now)) - changing
 
     def _records_due(self, view: ClusterView) -> bool:
         """Count a round of an idle cluster, and return True if its records are to be read in this round.
@@ -166,17 +162,17 @@ class Polling:
         Reading them takes eight requests. Slowed clusters take turns, so that they do not all ask at once.
         """
         self._idle_rounds += 1
-        rounds = min(int(self._pace.factor()), RECORDS_ROUNDS)
+        rounds = min(int(self.pace.factor()), RECORDS_ROUNDS)
         offset = zlib.crc32(f"{view.namespace}/{view.name}".encode())
         return (self._idle_rounds + offset) % rounds == 0
 
     async def refresh(self, *, records: bool = True) -> None:
         """Observe everything, or all but the records. Hosts with a running action follow later."""
-        busy = self._scheduler.hosts
+        busy = self.scheduler.hosts
         self._refreshed_at = monotonic()
-        await self._observer.observe_all(skip=busy, records=records)
-        self._observer.stale |= busy - {""}
-        self._resolver.forget_outdated()
+        await self.observer.observe_all(skip=busy, records=records)
+        self.observer.stale |= busy - {""}
+        self.resolver.forget_outdated()
 
     def _under_repair(self, view: ClusterView, report: Report) -> set[str]:
         """Return the hosts that a person may be repairing: their credentials are refused, or they fail preflight.
@@ -184,7 +180,7 @@ class Polling:
         Observing them often costs little and shows the repair at once.
         """
         found = set()
-        for name, observation in self._observer.observations.items():
+        for name, observation in self.observer.observations.items():
             if observation.error is not None and observation.error.reason in CREDENTIAL_REASONS:
                 found.add(name)
         for problem in report.problems:
@@ -194,7 +190,7 @@ class Polling:
                 found |= {host.name for host in view.desired if not host.claimed}
             else:
                 found.add(problem.host)
-        return found & self._observer.observations.keys()
+        return found & self.observer.observations.keys()
 
 
 def _refresh_interval(view: ClusterView) -> float:

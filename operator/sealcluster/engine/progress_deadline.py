@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core.facts import HostFacts
 from sealcluster.core.gates import GateWait
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.view import ClusterView
@@ -13,6 +12,7 @@ from sealcluster.core.waits import Kind
 from sealcluster.engine.deadlocks import cycle_of_waits, describe_cycle
 from sealcluster.engine.planner import all_actions
 from sealcluster.phases import Phase
+from sealcluster.rules.names import running_job
 
 DEADLINE = 600.0
 """Seconds without progress."""
@@ -69,7 +69,7 @@ class ProgressDeadline:
         """Return True while the cluster is paused, an action runs that has not failed before, or a job runs."""
         if view.spec.paused or any(action.key not in view.failures for action in running.values()):
             return True
-        return any(_runs_a_job(host.facts) for host in view.hosts.values() if host.facts)
+        return any(running_job(host) for host in view.hosts.values())
 
 
 def _first_causes(waiting: list[Action]) -> list[Action]:
@@ -83,10 +83,6 @@ def _first_causes(waiting: list[Action]) -> list[Action]:
 
 def _waits_for(action: Action, kind: Kind) -> bool:
     return action.awaited is not None and action.awaited.kind is kind
-
-
-def _runs_a_job(facts: HostFacts) -> bool:
-    return any(job.state == "running" for job in facts.jobs.values())
 
 
 def _explained(action: Action, problems: tuple[Problem, ...]) -> bool:

@@ -9,7 +9,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from sealcluster.core.activities import Activity
 from sealcluster.core.errors import Fenced, SealError, StateConflict
@@ -32,22 +32,17 @@ _CONFIRMATIONS = frozenset({Input.CONFIRMED_RECORDS, Input.CONFIRMED_IF_INSIDE})
 _ENDINGS = frozenset({Activity.DELETION, Activity.REMOVAL})
 
 
+@dataclass(eq=False, repr=False)
 class Scheduler:
     """Starts, cancels and collects the actions of one engine. Each queue has at most one running action."""
 
-    def __init__(
-        self,
-        observer: Observer,
-        executor: Executor,
-        planner: Planner,
-        results: ActionResults,
-        resolve: Callable[[str, Progress], Awaitable[None]],
-    ) -> None:
-        self._observer = observer
-        self._executor = executor
-        self._planner = planner
-        self._results = results
-        self._resolve = resolve
+    observer: Observer
+    executor: Executor
+    planner: Planner
+    results: ActionResults
+    resolve: Callable[[str, Progress], Awaitable[None]]
+
+    def __post_init__(self) -> None:
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self.running: dict[str, Action] = {}
         self.progress: dict[str, str] = {}
@@ -74,7 +69,7 @@ class Scheduler:
 
     def start(self, view: ClusterView, plans: Mapping[str, PhasePlan]) -> Mapping[str, PhasePlan]:
         """Start every action that can run now. Return the plans with a wait on those that another action or job holds up."""
-        if self._observer.desired.spec.paused:
+        if self.observer.desired.spec.paused:
             return plans
         self.blocked.clear()
         planned = list(all_actions(plans))
@@ -83,27 +78,27 @@ class Scheduler:
         current = [each for each in planned if not view.restoring or Activity.RESTORE in self._permit(view, each).during]
         for action in (*current, *self.running.values()):
             current_keys.update((action.key, action.undoes))
-        self._results.keep_only(current_keys)
+        self.results.keep_only(current_keys)
         by_host: dict[str, list[Action]] = {}
         for action in self.running.values():
             by_host.setdefault(action.host, []).append(action)
         held: dict[str, Wait] = {}
         for action in planned:
-            if action.waiting_for or action.queue in self._tasks or self._results.backing_off(action, view.monotonic):
+            if action.waiting_for or action.queue in self._tasks or self.results.backing_off(action, view.monotonic):
                 continue
             if self._blocked_by_job(view, action, by_host.get(action.host, ())):
                 self.blocked.add(action.host)
                 held[action.key] = waits.for_time(f"another job on {action.host} to end", action.host)
             elif action.type.changes_members and (other := self._change_of_members()):
                 held[action.key] = waits.etcd_change(other.host)
-            elif not self._results.fail_if_futile(action, self._planner.phases[action.phase]):
+            elif not self.results.fail_if_futile(action, self.planner.phases[action.phase]):
                 self.running[action.queue] = action
                 by_host.setdefault(action.host, []).append(action)
                 self._tasks[action.queue] = asyncio.create_task(self._apply(view, action), name=action.key)
         return {name: _with_waits(plan, held) for name, plan in plans.items()} if held else plans
 
     def _permit(self, view: ClusterView, action: Action) -> Permit:
-        return self._planner.phases[action.phase].permit_of(view, action)
+        return self.planner.phases[action.phase].permit_of(view, action)
 
     def _change_of_members(self) -> Action | None:
         """Return the running action that adds or readdresses a member of etcd, if there is one."""
@@ -124,11 +119,11 @@ class Scheduler:
         if host is None or host.facts is None:
             return False
         is_adopted = view.adopted or host.foreign
-        if self._planner.is_teardown(action.phase) and not is_adopted:
+        if self.planner.is_teardown(action.phase) and not is_adopted:
             return False
-        exclusive = self._planner.exclusive_jobs
-        parallel = self._planner.parallel_jobs
-        background = self._planner.background_jobs
+        exclusive = self.planner.exclusive_jobs
+        parallel = self.planner.parallel_jobs
+        background = self.planner.background_jobs
         running_jobs = {job.step for job in host.facts.jobs.values() if job.state == "running"}
         other_jobs = running_jobs - {action.job} - background
         ours = [own for own in ours if own.job not in background]
@@ -155,7 +150,7 @@ class Scheduler:
             return
         gate = Gate(view)
         for queue, action in self.running.items():
-            phase = self._planner.phases[action.phase]
+            phase = self.planner.phases[action.phase]
             if _is_obsolete(view, gate, phase, action) or phase.is_withdrawn(view, action):
                 self._tasks[queue].cancel()
 
@@ -194,16 +189,16 @@ class Scheduler:
     async def refresh_after(self, ended: Sequence[Action]) -> None:
         """Observe what these actions may have changed, and whatever became stale meanwhile."""
         touched: set[str] = set()
-        phases = self._planner.phases
+        phases = self.planner.phases
         for action in ended:
             if not action.host:
-                await self._observer.load_records()
-            touched.update(phases[action.phase].stale_hosts(lambda: self._observer.view({}), action))
-        touched |= self._observer.stale
-        self._observer.stale = set()
-        await self._observer.observe_hosts(sorted(touched))
+                await self.observer.load_records()
+            touched.update(phases[action.phase].stale_hosts(lambda: self.observer.view({}), action))
+        touched |= self.observer.stale
+        self.observer.stale = set()
+        await self.observer.observe_hosts(sorted(touched))
         if any(phases[action.phase].changes_nodes for action in ended):
-            await self._observer.observe_cluster()
+            await self.observer.observe_cluster()
 
     async def _apply(self, view: ClusterView, action: Action) -> None:
         """Carry out the action, then observe what it changed.
@@ -216,29 +211,29 @@ class Scheduler:
 
     async def _carry_out(self, view: ClusterView, action: Action) -> None:
         """Let the action's phase apply it within its budget, and record the result."""
-        phase = self._planner.phases[action.phase]
+        phase = self.planner.phases[action.phase]
         log_context = {"cluster": view.name, "host": action.host, "phase": action.phase}
         log.info("%s: %s", phase.title, action.title, extra={**log_context, "why": action.why})
         try:
-            async with self._observer.budgets.of(action):
+            async with self.observer.budgets.of(action):
                 await phase.apply(self._context(action, view), view, action)
         except Fenced as error:
             self.fenced = error
         except StateConflict as error:
-            self._results.conflicted(action, error)
+            self.results.conflicted(action, error)
         except SealError as error:
-            self._results.failed(action, error)
+            self.results.failed(action, error)
         except ExceptionGroup as group:
-            self._results.failed_together(action, group)
+            self.results.failed_together(action, group)
         except Exception as error:
             log.exception("internal error", extra=log_context)
-            self._results.crashed(action, error)
+            self.results.crashed(action, error)
         else:
-            self._results.succeeded(action)
+            self.results.succeeded(action)
 
     def _context(self, action: Action, view: ClusterView) -> Context:
         """Return the executor, the ports and the callbacks with which a phase applies this action."""
-        observer = self._observer
+        observer = self.observer
 
         def progress(text: str) -> None:
             if text:
@@ -253,10 +248,10 @@ class Scheduler:
                 log.info("cleaned; differs from before the claim: %s", ", ".join(lines), extra=log_context)
 
         return Context(
-            self._executor.for_plan(view),
+            self.executor.for_plan(view),
             observer.ports.certs,
             observer.ports.clock,
-            lambda arch: self._resolve(arch, progress),
+            lambda arch: self.resolve(arch, progress),
             progress,
             observer.ports.token,
             observer.drained.add,

@@ -10,14 +10,13 @@ from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
-from sealcluster.core.ops import Job, JobResult
+from sealcluster.core.ops import Job, JobResult, Value, words
 from sealcluster.core.ports import Bastion, FactsQuery, Fence, HostTarget
 from sealcluster.core.redact import decode_log
-from sealcluster.host import packages
 from sealcluster.host.facts import facts_script, parse_facts
 from sealcluster.host.inspection import inspection_script, parse_inspection
-from sealcluster.host.jobs import JobAttempt, JobRunner, JobTimeouts
-from sealcluster.host.scripts import Layout, nonce
+from sealcluster.host.jobs import JobAttempt, JobRunner, JobTimeouts, masked
+from sealcluster.host.scripts import Layout, nonce, program
 from sealcluster.host.transfer import Transfers
 from sealcluster.host.uplink import FAR_UPLOADS, NEAR_UPLOADS
 from sealcluster.ssh.channel import Clock
@@ -33,6 +32,11 @@ An operator of 2,000 hosts must not keep larger answers in memory."""
 COMMAND = 'text=$(cat) && eval "$text" 2>&1 </dev/null'
 """Reads the command text from standard input, then runs it with an empty standard input."""
 
+INSTALL_TIMEOUT = 900.0
+
+DETACHED = 'text=$(cat) && log=$(mktemp) && exec 3<"$log" 4>"$log" && rm "$log" && setsid -w sh -c "$text" </dev/null >&4 2>&1; rc=$?'
+"""Runs the script on standard input in a session of its own. A lost connection must not end a package manager halfway."""
+
 
 class SshHost(Transfers):
     """One host over SSH, see `core.ports.HostPort`. `name` is the host's name in error messages."""
@@ -43,22 +47,17 @@ class SshHost(Transfers):
         self._jobs = JobRunner(connection, layout, timeouts)
 
     def __repr__(self) -> str:
-        return f"SshHost({self._name} at {self._connection.where})"
+        return f"SshHost({self._name} at {self._connection.link.where})"
 
     @property
     def host_key(self) -> str:
         """Host key from the last contact, as an OpenSSH public key line; empty before the first contact."""
-        return self._connection.host_key
+        return self._connection.link.host_key
 
     @property
     def bastion_keys(self) -> tuple[str, ...]:
         """Host keys of the jump hosts, beginning with the one next to the host."""
         return self._connection.bastion_keys
-
-    @property
-    def commands(self) -> int:
-        """Number of SSH commands sent to this host so far."""
-        return self._connection.commands
 
     @property
     def parallel_sends(self) -> int:
@@ -114,8 +113,20 @@ class SshHost(Transfers):
         return output.rc
 
     async def install(self, installation: Installation) -> JobResult:
-        """Install packages on a host that belongs to no cluster."""
-        return await packages.install(self._connection, self._layout, installation)
+        """Installs packages on a host that no cluster has claimed. It is no job, because jobs need the claim, and commands such as tar."""
+        values: dict[str, Value] = {
+            "R": self._layout.prefix,
+            "manager": installation.manager,
+            "packages": words(installation.packages),
+            "commands": words(sorted(installation.provides.commands)),
+            "modules": words(sorted(installation.provides.modules)),
+        }
+        script = program("install_packages", values).encode()
+        output = await self._connection.execute(
+            f'{DETACHED}; tail -n 200 <&3; exit "$rc"', script, within=INSTALL_TIMEOUT, doing="installing packages"
+        )
+        log = decode_log(output.stdout).strip("\n") or output.stderr[-2000:]
+        return masked(JobResult(output.rc, log), self._connection.redact)
 
 
 class SshHosts:

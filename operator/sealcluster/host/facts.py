@@ -12,6 +12,7 @@ from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.facts import HostFacts, ManagedFile
 from sealcluster.core.images import VERSION
 from sealcluster.core.needs import USUAL
+from sealcluster.core.objects import printable
 from sealcluster.core.ops import Value
 from sealcluster.core.paths import API_SERVER_FILES
 from sealcluster.core.ports import FactsQuery
@@ -22,6 +23,7 @@ from sealcluster.host.image_content import content_values, parse_content
 from sealcluster.host.network_probe import parse_pod_probe, parse_probe, probe_lines
 from sealcluster.host.output import sections, text
 from sealcluster.host.scripts import Layout, program
+from sealcluster.images.digest import is_hex
 
 _NOT_IN_IDS = re.compile(r"[^0-9A-Za-z-]")
 """Characters to replace in machine and boot ids. These ids appear in commands that users paste into a shell."""
@@ -144,7 +146,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         fence=host_records.fence(texts.get("fence", "")),
         journal=journal,
         jobs=jobs,
-        parts=frozenset(name for name in lines("parts") if host_records.is_digest(name)),
+        parts=frozenset(name for name in lines("parts") if is_hex(name)),
         moved_tags=host_records.moved_tags(lines("moved-tags")),
         deliveries=host_records.deliveries(lines("deliveries"), lines("unneeded")),
         files=_files(lines("managed"), lines("digests"), query),
@@ -178,11 +180,6 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         peer_address=word("etcd-peer"),
         snapshots=host_records.snapshots(lines("snapshots")),
     )
-
-
-def printable(value: str, limit: int) -> str:
-    """The first `limit` characters with unprintable ones replaced by ``?``."""
-    return "".join(c if c.isprintable() else "?" for c in value.strip()[:limit])
 
 
 def _quoted(line: str, limit: int) -> str:

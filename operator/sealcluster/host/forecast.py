@@ -84,7 +84,8 @@ class Forecast:
     @cached_property
     def carried_flags(self) -> tuple[str, ...]:
         """The flags of the kubelet that only the former unit has, and that kubeadm's file of flags can hold."""
-        now, then = parse_flags(self._kubelet_now.command[1:]), parse_flags(service(self._files_then, "kubelet").command[1:])
+        now = parse_flags(self._running("kubelet", self.kubelet).command[1:])
+        then = parse_flags(service(self._files_then, "kubelet").command[1:])
         lost = (name for name in now if name not in _NOT_CARRIED and not _keeps(now[name], then.get(name, ())))
         flags = (f"--{name}={value}" for name in lost for value in now[name])
         return tuple(flag for flag in flags if _PLAIN_FLAG.fullmatch(flag))
@@ -123,10 +124,6 @@ class Forecast:
     def addresses(self) -> frozenset[str]:
         """Return ``name:port`` of the servers that the host's settings name, such as registries and proxies."""
         return frozenset().union(*(addresses_in(f"{path} {text}") for path, text in self.files.items()))
-
-    @cached_property
-    def _kubelet_now(self) -> Service:
-        return self._running("kubelet", self.kubelet)
 
     def _running(self, unit: str, command: Sequence[str]) -> Service:
         """Return the service with the command that runs, or else with that of its files."""

@@ -18,15 +18,9 @@ MANIFEST_COPIES = "var/lib/sealcluster/manifests"
 LATEST = 253402300799
 """The last second of the year 9999. Later times cannot be written as a date."""
 
-_DIGEST = re.compile(r"[0-9a-f]{64}")
 _DELIVERY = re.compile(r"[a-z]+\.[-a-z0-9]*\.[.a-z0-9]+")
 _UNNEEDED = re.compile(r"(\S+) (\S+) ([0-9]{1,19}) ([0-9]{1,19})")
 _IMAGE = re.compile(r"\./([^:]+):\s*image:\s+([a-zA-Z0-9][a-zA-Z0-9._:/@-]{0,1023})")
-
-
-def is_digest(name: str) -> bool:
-    """True for a sha256 digest in hexadecimal."""
-    return _DIGEST.fullmatch(name) is not None
 
 
 def owner(content: str) -> Owner | None:

@@ -17,11 +17,11 @@ from sealcluster.core.ops import File, JobResult
 from sealcluster.core.ports import Database, Fence, OnStored
 from sealcluster.core.redact import decode_log, decode_printable
 from sealcluster.host import linux
-from sealcluster.host.host_records import is_digest
 from sealcluster.host.output import managed_by_another, owned_by_another_cluster, text, unclaimed
 from sealcluster.host.scripts import Layout, program
 from sealcluster.host.uplink import FAR_UPLOADS, Uplink
 from sealcluster.host.upload import Upload
+from sealcluster.images.digest import is_hex
 from sealcluster.ssh.channel import Channel
 from sealcluster.ssh.connection import Connection
 
@@ -99,7 +99,7 @@ class Transfers:
             channel.pace()
             self._check_owner(verb, words, doing)
             size = linux.number(words[0]) if verb == "snapshot" and len(words) == 2 else None
-            if size is None or not is_digest(words[1]):
+            if size is None or not is_hex(words[1]):
                 raise self._failure(doing, "there is no such snapshot any more")
             yield Database(size, words[1], channel.blocks())
 
@@ -198,5 +198,5 @@ def _archive(files: Sequence[File]) -> bytes:
 
 def _check(digests: Sequence[str]) -> None:
     for digest in digests:
-        if not is_digest(digest):
+        if not is_hex(digest):
             raise ValueError(f"checking a part's digest: {digest!r} is not a hexadecimal sha256")

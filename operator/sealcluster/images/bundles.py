@@ -27,8 +27,6 @@ class ChartChoice:
 
 def images_in(archive: ArchiveReference, settings: ImageSettings) -> list[ArchiveReference]:
     """Return a reference for each named image in an uncompressed OCI archive. Blocking."""
-    if not settings.allow_archives:
-        raise InvalidReference(f"opening {archive}: image archives are not allowed", remedy="use an image in a registry")
     path = find_archive(archive, settings.archive_directory)
     return [replace(archive, image=name) for name in Archive(path, str(archive), settings.limits).names()]
 

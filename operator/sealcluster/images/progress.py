@@ -27,10 +27,6 @@ class Meter:
         self._last = 0.0
         self._mutex = threading.Lock()
 
-    def expect(self, total: int) -> None:
-        """Set the number of bytes to pull."""
-        self._total = total
-
     def expect_more(self, count: int) -> None:
         """Add to the number of bytes to pull."""
         self._total += count

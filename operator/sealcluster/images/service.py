@@ -26,11 +26,11 @@ from sealcluster.images.assembly.push import push
 from sealcluster.images.assembly.sources import Sources
 from sealcluster.images.builtin import builder, releases
 from sealcluster.images.builtin.recipe import load_recipe
-from sealcluster.images.errors import ArchMismatch, ImageAuthFailed, ImageCorrupt, ImageNotFound, InvalidReference, RegistryUnavailable
+from sealcluster.images.errors import ArchMismatch, ImageAuthFailed, ImageCorrupt, ImageNotFound, RegistryUnavailable
 from sealcluster.images.layers.archive import Archive, ArchivedImage, find_archive, uncompressed
 from sealcluster.images.layers.decompress import Span, open_layer
 from sealcluster.images.layers.parts import PartWriter
-from sealcluster.images.layers.unpack import Layer, unpack
+from sealcluster.images.layers.unpack import unpack
 from sealcluster.images.manifest import (
     Descriptor,
     ImageConfig,
@@ -125,15 +125,15 @@ class ImageService:
         The content is protected from garbage collection until `release` is called for `user`.
         """
         store = self._store.for_usage()
-        meter = Meter(progress, name, asyncio.get_running_loop())
+        build = self._build_context(store, name, auth, progress)
         origin = origin or Origin()
         try:
             if is_built_in(ref) and not origin.docker_hub:
-                info = await self._built_in(self._build_context(store, meter, auth), ref, arch, digest, origin)
+                info = await self._built_in(build, ref, arch, digest, origin)
             elif is_chart(ref):
-                info = await self._chart(self._build_context(store, meter, auth), ref, arch, digest, origin)
+                info = await self._chart(build, ref, arch, digest, origin)
             else:
-                info = await self._resolve(store, name, ref, arch, auth, meter, digest)
+                info = await self._resolve(build, name, ref, arch, digest)
         except BaseException:
             await self._run(store.release)
             raise
@@ -147,9 +147,7 @@ class ImageService:
         origin = origin or Origin()
         info = None
         try:
-            info = await self._known(
-                self._build_context(store, Meter(None, name, asyncio.get_running_loop()), auth), ref, arch, digest, origin
-            )
+            info = await self._known(self._build_context(store, name, auth), ref, arch, digest, origin)
         finally:
             if info is None:
                 await self._run(store.release)
@@ -221,7 +219,7 @@ class ImageService:
         """Yield the means to build images. What is built stays in the store while the context lasts."""
         store = self._store.for_usage()
         try:
-            yield self._build_context(store, Meter(progress, name, asyncio.get_running_loop()), auth)
+            yield self._build_context(store, name, auth, progress)
         finally:
             await self._run(store.release)
 
@@ -243,7 +241,8 @@ class ImageService:
             return False
         return True
 
-    def _build_context(self, store: ContentStore, meter: Meter, auth: PullAuth) -> BuildContext:
+    def _build_context(self, store: ContentStore, name: str, auth: PullAuth, progress: Progress | None = None) -> BuildContext:
+        meter = Meter(progress, name, asyncio.get_running_loop())
         return BuildContext(store, self._sources, self._threads, self._settings.limits, self._make_room, meter, auth)
 
     async def _built_in(self, build: BuildContext, ref: str, arch: str, digest: str, origin: Origin) -> ImageInfo:
@@ -251,7 +250,7 @@ class ImageService:
             # Without a digest, archives come before the store: a file may have been replaced.
             if digest and (info := await builder.known_image(build, ref, arch, digest, origin)):
                 return info
-            if info := await self._from_bundles(build.store, ref, arch, digest, build.meter, origin.recipe):
+            if info := await self._from_bundles(build, ref, arch, digest, origin.recipe):
                 await builder.remember(build, ref, arch, digest, origin, info)
                 return info
             if self._settings.mirror.only_archives:
@@ -278,15 +277,15 @@ class ImageService:
         """Return the image of a chart that fits an entry best, from the archives in the mirror setting."""
         for choice in bundles.chart_choices(await self._run(bundles.bundled, self._settings), ref, digest, origin):
             with suppress(ImageNotFound, ArchMismatch):  # another archive may have the right one
-                info = await self._from_archive(build.store, ref, choice.image, arch, choice.digest, build.meter)
+                info = await self._from_archive(build, ref, choice.image, arch, choice.digest)
                 return info if choice.fits else replace(info, labels={**info.labels, UNCERTAIN: OTHER_VALUES})
         return None
 
-    async def _from_bundles(self, store: ContentStore, ref: str, arch: str, digest: str, meter: Meter, recipe: int = 0) -> ImageInfo | None:
+    async def _from_bundles(self, build: BuildContext, ref: str, arch: str, digest: str, recipe: int = 0) -> ImageInfo | None:
         """The image from the first archive in the mirror setting that has it, with this digest and recipe if any are given."""
         for image in bundles.named(await self._run(bundles.bundled, self._settings), ref):
             with suppress(ImageNotFound, ArchMismatch):  # another archive may have the right one
-                info = await self._from_archive(store, ref, image, arch, digest, meter)
+                info = await self._from_archive(build, ref, image, arch, digest)
                 if recipe in (0, recipe_of(info)):
                     return info
         return None
@@ -319,23 +318,21 @@ class ImageService:
         for name_and_ref in received.keys() - needed.keys():
             await self._run(received[name_and_ref].release)
 
-    async def _resolve(self, store: ContentStore, name: str, ref: str, arch: str, auth: PullAuth, meter: Meter, digest: str) -> ImageInfo:
+    async def _resolve(self, build: BuildContext, name: str, ref: str, arch: str, digest: str) -> ImageInfo:
         reference = parse_reference(ref)
-        credentials = login_for(auth, reference) if isinstance(reference, RegistryReference) else None
-
-        key = partial(self._resolution_key, reference, arch, auth)
+        key = partial(self._resolution_key, reference, arch, build.auth)
         try:
             if isinstance(reference, ArchiveReference):
-                info = await self._from_archive(store, name, reference, arch, digest, meter)
-            elif not is_built_in(ref) and (bundled := await self._from_bundles(store, ref, arch, digest, meter)):
+                info = await self._from_archive(build, name, reference, arch, digest)
+            elif not is_built_in(ref) and (bundled := await self._from_bundles(build, ref, arch, digest)):
                 info = bundled
             else:
                 exact = replace(reference, digest=digest or reference.digest)
-                info = await self._from_registry(store, name, exact, arch, credentials, meter)
+                info = await self._from_registry(build, name, exact, arch)
         except (RegistryUnavailable, ImageNotFound) as error:
             if isinstance(error, ImageNotFound) and not digest:
                 raise
-            known = await self._run(records.load_resolution, store, await key(digest))
+            known = await self._run(records.load_resolution, build.store, await key(digest))
             if known is None and isinstance(error, ImageNotFound):
                 raise _lost(ref, digest) from error
             if known is None:
@@ -377,12 +374,11 @@ class ImageService:
         """Make room for more content, beside that of running downloads. Blocking: call it in a thread."""
         make_room(self._store, size + sum(tuple(self._expected.values())), self._settings.store_limit)
 
-    async def _from_registry(
-        self, store: ContentStore, name: str, ref: RegistryReference, arch: str, credentials: tuple[str, str] | None, meter: Meter
-    ) -> ImageInfo:
+    async def _from_registry(self, build: BuildContext, name: str, ref: RegistryReference, arch: str) -> ImageInfo:
+        credentials = login_for(build.auth, ref)
         digest, document = await self._manifest(ref, arch, credentials)
         async with self._lock(f"{digest} from {ref.host}/{ref.repository}"):  # per registry, so that a slow one only delays its own users
-            known = await self._run(records.load, store, records.key_of(digest))
+            known = await self._run(records.load, build.store, records.key_of(digest))
             if known is not None and known.arch == arch:
                 return known
             manifest = parse_manifest(document, self._settings.limits, str(ref))
@@ -394,10 +390,13 @@ class ImageService:
                 if known is not None:
                     return replace(known, arch=arch)  # the image does not state its architecture
                 info = cluster_image.describe(name, str(ref), digest, arch, config)
-                await self._pull_layers(ref, manifest.layers, credentials, meter, blobs)
+                await self._pull_layers(build, ref, manifest.layers, credentials, blobs)
                 spans = [(Span(self._store.path(layer.digest), 0, layer.size), None) for layer in manifest.layers]
                 async with self._lock(digest), self._packing:
-                    return await self._load_or_pack(store, info, config, spans, meter, blobs)
+                    known = await self._run(records.load, build.store, records.key_of(digest))
+                    if known is not None:  # a pull from another registry has packed it meanwhile
+                        return replace(known, arch=arch)
+                    return await self._run(self._pack, build, info, config, spans, blobs)
 
     @asynccontextmanager
     async def _in_use(self, digests: Iterable[str]) -> AsyncIterator[Usage]:
@@ -408,16 +407,6 @@ class ImageService:
             yield use
         finally:
             await self._run(self._store.lease.end, use)
-
-    async def _load_or_pack(
-        self, store: ContentStore, info: ImageInfo, config: ImageConfig, spans: Sequence[tuple[Span, None]], meter: Meter, blobs: Usage
-    ) -> ImageInfo:
-        """Split the layers into parts, unless the same image was stored meanwhile from another source."""
-        key = records.key_of(info.digest.removeprefix("sha256:"))
-        known = await self._run(records.load, store, key)
-        if known is not None:
-            return replace(known, arch=info.arch)
-        return await self._run(self._pack, store, info, config, spans, meter, blobs)
 
     async def _manifest(self, ref: RegistryReference, arch: str, credentials: tuple[str, str] | None) -> tuple[str, dict[str, object]]:
         tag_or_digest = ref.tag_or_digest
@@ -430,17 +419,17 @@ class ImageService:
         raise ImageCorrupt(f"pulling {ref}: indexes are nested more than {_INDEX_DEPTH} levels deep")
 
     async def _pull_layers(
-        self, ref: RegistryReference, layers: Sequence[Descriptor], credentials: tuple[str, str] | None, meter: Meter, blobs: Usage
+        self, build: BuildContext, ref: RegistryReference, layers: Sequence[Descriptor], credentials: tuple[str, str] | None, blobs: Usage
     ) -> None:
         slots = asyncio.Semaphore(_PARALLEL_BLOBS)
         different = {layer.digest: layer for layer in layers}.values()
         missing = await self._run(lambda: [layer for layer in different if not self._store.exists(layer.digest, layer.size)])
         size = sum(layer.size for layer in missing)
-        meter.expect(size)
+        build.meter.expect_more(size)
 
         def received(count: int) -> None:
             self._expected[blobs] -= count
-            meter.add(count)
+            build.meter.add(count)
 
         async def pull(layer: Descriptor) -> None:
             async with slots:
@@ -453,68 +442,56 @@ class ImageService:
         finally:
             del self._expected[blobs]
 
-    async def _from_archive(
-        self, store: ContentStore, name: str, reference: ArchiveReference, arch: str, digest: str, meter: Meter
-    ) -> ImageInfo:
-        if not self._settings.allow_archives:
-            raise InvalidReference(f"opening {reference}: image archives are not allowed", remedy="use an image in a registry")
+    async def _from_archive(self, build: BuildContext, name: str, reference: ArchiveReference, arch: str, digest: str) -> ImageInfo:
         path = await self._run(find_archive, reference, self._settings.archive_directory)
         stat = await self._run(path.stat)
         identity = (str(reference), arch, stat.st_ino, stat.st_mtime_ns, stat.st_size)
         async with self._lock(str(path)), self._packing:
             key = self._archives.get(identity)
             if key is not None and (not digest or key == records.key_of(digest.removeprefix("sha256:"))):
-                known = await self._run(records.load, store, key)
+                known = await self._run(records.load, build.store, key)
                 if known is not None:
                     return known
-            info = await self._run(self._import, store, name, reference, path, arch, digest, meter)
+            info = await self._run(self._import, build, name, reference, path, arch, digest)
         self._archives[identity] = records.key_of(info.digest.removeprefix("sha256:"))
         return info
 
-    def _import(
-        self, store: ContentStore, name: str, reference: ArchiveReference, path: Path, arch: str, digest: str, meter: Meter
-    ) -> ImageInfo:
+    def _import(self, build: BuildContext, name: str, reference: ArchiveReference, path: Path, arch: str, digest: str) -> ImageInfo:
         limits, what = self._settings.limits, str(reference)
-        meter.report("reading the archive")
-        with uncompressed(path, store, limits, what, Growth(self._make_room)) as file:
+        build.meter.report("reading the archive")
+        with uncompressed(path, build.store, limits, what, Growth(self._make_room)) as file:
             image: ArchivedImage = Archive(file, what, limits).image(reference.kind, arch, reference.image)
             if digest not in ("", f"sha256:{image.digest}"):
                 raise ImageNotFound(f"opening {what}: the archive contains sha256:{image.digest}, not {digest}")
-            known = records.load(store, records.key_of(image.digest))
+            known = records.load(build.store, records.key_of(image.digest))
             if known is not None:
                 return known
             info = cluster_image.describe(name, what, image.digest, arch, image.config)
-            return self._pack(store, info, image.config, image.layers, meter, Usage())
+            return self._pack(build, info, image.config, image.layers, Usage())
 
     def _pack(
-        self,
-        store: ContentStore,
-        info: ImageInfo,
-        config: ImageConfig,
-        spans: Sequence[tuple[Span, str | None]],
-        meter: Meter,
-        blobs: Usage,
+        self, build: BuildContext, info: ImageInfo, config: ImageConfig, spans: Sequence[tuple[Span, str | None]], blobs: Usage
     ) -> ImageInfo:
         """Split the layers into parts. `blobs` protects the compressed layers, which are not needed after the first half of the work."""
         limits, what = self._settings.limits, info.ref
         if len(spans) != len(config.diff_ids):
             raise ImageCorrupt(f"reading {what}: the image has {len(spans)} layers but {len(config.diff_ids)} diff IDs")
-        layers: list[Layer] = []
+        layers: list[Span] = []
         left = limits.unpacked
         growth = Growth(self._make_room)
         with ExitStack() as stack:
             for number, (span, digest) in enumerate(spans):
-                meter.report(f"unpacking layer {number + 1} of {len(spans)}")
-                scratch = stack.enter_context(store.scratch())
+                build.meter.report(f"unpacking layer {number + 1} of {len(spans)}")
+                scratch = stack.enter_context(build.store.scratch())
                 layer = open_layer(span, digest, config.diff_ids[number], scratch, limits, left, f"layer {number + 1} of {what}", growth)
                 left -= layer.size
                 layers.append(layer)
             if all(layer.path != span.path for layer, (span, _) in zip(layers, spans, strict=True)):
-                store.lease.end(blobs)
+                build.store.lease.end(blobs)
             tree = unpack(layers, limits, what)
-            content = PartWriter(tree, layers, store, limits, what, self._make_room).write(meter.report)
+            content = PartWriter(tree, layers, build.store, limits, what, self._make_room).write(build.meter.report)
         info = cluster_image.with_content(info, content)
-        records.save(store, records.key_of(info.digest.removeprefix("sha256:")), info)
+        records.save(build.store, records.key_of(info.digest.removeprefix("sha256:")), info)
         return info
 
 

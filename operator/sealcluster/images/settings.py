@@ -19,8 +19,6 @@ class ImageSettings:
     """Maximum size of the store in bytes."""
     archive_directory: Path | None = None
     """Directory that archive references are restricted to. None allows any path (CLI, with the user's own rights)."""
-    allow_archives: bool = True
-    """False rejects all archive references."""
     allow_local_addresses: bool = True
     """False rejects references to loopback and link-local addresses. In the operator, users who write references do not own its machine."""
     extra_ca: str = ""

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any
 
 from sealcluster.core.facts import CrowdedDns
+from sealcluster.core.objects import Object
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Unavailable
+from sealcluster.kube.network import has_ended, is_ready
 from sealcluster.kube.resources import DEPLOYMENTS, PODS
 
 NAMESPACE = "kube-system"
@@ -19,8 +20,6 @@ TRIED_ANNOTATION = "sealcluster.io/not-spread"
 """Annotation of the Deployment, ``<pod>/<number of other Nodes>``: that pod could not be kept apart from the others."""
 SCHEDULING_LOOKS = 25
 LOOK_SECONDS = 0.2
-
-Object = Mapping[str, Any]
 
 
 @dataclass(slots=True)
@@ -53,10 +52,10 @@ def crowded_dns(deployment: Object, pods: Sequence[Object]) -> CrowdedDns | None
     templates = {pod["metadata"]["labels"].get("pod-template-hash") for pod in pods}
     if len(pods) < 2 or len(nodes) > 1 or "" in nodes or len(templates) > 1:
         return None
-    spare = max(pods, key=lambda pod: (not _is_ready(pod), pod["metadata"].get("creationTimestamp", "")))
+    spare = max(pods, key=lambda pod: (not is_ready(pod), pod["metadata"].get("creationTimestamp", "")))
     tried = re.fullmatch(r"(.+)/(\d{1,6})", (deployment["metadata"].get("annotations") or {}).get(TRIED_ANNOTATION, ""))
     tried_with = int(tried[2]) if tried and any(_name(pod) == tried[1] for pod in pods) else 0
-    return CrowdedDns(nodes.pop(), _name(spare), _is_ready(spare), tried_with)
+    return CrowdedDns(nodes.pop(), _name(spare), is_ready(spare), tried_with)
 
 
 async def move_pod(client: KubeClient, crowded: CrowdedDns, other_nodes: int) -> None:
@@ -97,7 +96,7 @@ async def _pods(client: KubeClient) -> list[Object]:
     """Lists the pods of CoreDNS that run or will run."""
     found = [pod async for pod in client.pages(PODS, NAMESPACE, labels="k8s-app=kube-dns")]
     staying = (pod for pod in found if not pod["metadata"].get("deletionTimestamp") and _name(pod).startswith(f"{NAME}-"))
-    return [pod for pod in staying if (pod.get("status") or {}).get("phase") not in ("Succeeded", "Failed")]
+    return [pod for pod in staying if not has_ended(pod)]
 
 
 def _name(pod: Object) -> str:
@@ -106,7 +105,3 @@ def _name(pod: Object) -> str:
 
 def _node(pod: Object) -> str:
     return str(pod["spec"].get("nodeName") or "")
-
-
-def _is_ready(pod: Object) -> bool:
-    return any(c.get("type") == "Ready" and c.get("status") == "True" for c in (pod.get("status") or {}).get("conditions") or ())

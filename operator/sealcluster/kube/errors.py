@@ -56,12 +56,11 @@ class Unavailable(TransientError):
 
 
 class Conflict(StateConflict):
-    """409. `exists`: the object to create already exists. `after_lost_reply`: an earlier attempt of this request got no answer, so the
+    """409. `after_lost_reply`: an earlier attempt of this request got no answer, so the
     conflicting change may be our own."""
 
-    def __init__(self, message: str, *, exists: bool = False) -> None:
+    def __init__(self, message: str) -> None:
         super().__init__(message, remedy="no action needed: the object is read again")
-        self.exists = exists
         self.after_lost_reply = False
 
 
@@ -116,12 +115,11 @@ def error_of(answer: Answer, doing: str) -> SealError:
     status = answer.status_object()
     text = str(status.get("message") or f"the API server answered with status {answer.status}")[:_LONGEST_MESSAGE]
     message = f"{doing}: {text}"
-    reason = status.get("reason")
     match answer.status:
         case 404:
             return NotFound(message, named=bool(status.get("details")))
         case 409:
-            return Conflict(message, exists=reason == "AlreadyExists")
+            return Conflict(message)
         case 410:
             return Unavailable(message, answered=True, retryable=False)
         case 401:

@@ -13,6 +13,7 @@ from sealcluster.core.errors import SealError
 from sealcluster.core.ports import Clock
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Conflict, NotFound
+from sealcluster.kube.lease import micro_time
 from sealcluster.kube.resources import EVENTS, SEALCLUSTERS
 
 CONTROLLER = "sealcluster.io/operator"
@@ -60,18 +61,10 @@ class EventRecorder:
         self._written: OrderedDict[tuple[str, str, str], _WrittenEvent] = OrderedDict()
         self._tokens = float(BURST)
         self._refilled_at = clock.now()
-        self.dropped = 0
-        """Number of events dropped by the rate limit."""
 
-    async def normal(self, reason: str, note: str) -> None:
-        """Record a normal event."""
-        await self._record("Normal", reason, note)
-
-    async def warning(self, reason: str, note: str) -> None:
-        """Record a warning. `reason` is a member of `api.conditions.Reason`."""
-        await self._record("Warning", reason, note)
-
-    async def _record(self, kind: str, reason: str, note: str) -> None:
+    async def record(self, reason: str, note: str, *, warning: bool = False) -> None:
+        """Records an event of the type Normal or Warning. The `reason` of a warning is a member of `api.conditions.Reason`."""
+        kind = "Warning" if warning else "Normal"
         note = note if len(note) <= MAX_NOTE else note[: MAX_NOTE - 1] + "…"
         key, now = (kind, reason, note), self._clock.now()
         event = self._written.get(key)
@@ -81,7 +74,6 @@ class EventRecorder:
             elif self._allowed(now):
                 await self._first(key, now)
             else:
-                self.dropped += 1
                 log.info("dropping event %s of %s/%s: rate limit reached", reason, self._namespace, self._name)
         except SealError as error:
             log.warning("recording event %s: %s", reason, error)
@@ -95,7 +87,7 @@ class EventRecorder:
         kind, reason, note = key
         body: dict[str, Any] = {
             "metadata": {"name": name, "namespace": self._namespace},
-            "eventTime": _micro_time(now),
+            "eventTime": micro_time(datetime.fromtimestamp(now, UTC)),
             "type": kind,
             "reason": reason,
             "note": note,
@@ -120,7 +112,7 @@ class EventRecorder:
         if 0 <= now - event.written < SERIES_INTERVAL:
             return
         event.written = now
-        series = {"series": {"count": event.count, "lastObservedTime": _micro_time(now)}}
+        series = {"series": {"count": event.count, "lastObservedTime": micro_time(datetime.fromtimestamp(now, UTC))}}
         try:
             await self._client.patch(EVENTS, event.name, series, self._namespace)
         except NotFound:
@@ -133,7 +125,3 @@ class EventRecorder:
             return False
         self._tokens -= 1
         return True
-
-
-def _micro_time(seconds: float) -> str:
-    return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")

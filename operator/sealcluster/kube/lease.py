@@ -96,11 +96,11 @@ class LeaseStore:
             await self._client.replace(LEASES, {"metadata": metadata, "spec": spec}, self._namespace)
         except Refused as error:
             if error.status == 422 and not lease.metadata:  # it exists meanwhile, so a resourceVersion is required
-                raise Conflict(error.message, exists=True) from error
+                raise Conflict(error.message) from error
             raise
 
 
-def lease_time(date: datetime) -> str:
+def micro_time(date: datetime) -> str:
     """Return a time in UTC as a Lease holds it."""
     return date.strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 

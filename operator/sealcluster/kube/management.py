@@ -11,7 +11,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core import evidence
 from sealcluster.core.errors import SealError, StateConflict, TerminalError
 from sealcluster.core.evidence import Evidence
-from sealcluster.core.ports import PKI, Credentials, PullAuth
+from sealcluster.core.ports import Credentials, PullAuth
 from sealcluster.core.state import StateRecord
 from sealcluster.kube import secret_data
 from sealcluster.kube.client import KubeClient
@@ -29,14 +29,11 @@ COPIES_KEY = "secrets.json"
 log = logging.getLogger(__name__)
 
 
-class KubeManagement:
+class KubeManagement(PKIStore):
     """The records of the SealCluster `namespace`/`name`. Secrets of other namespaces are never read."""
 
     def __init__(self, client: KubeClient, namespace: str, name: str) -> None:
-        self._client = client
-        self._namespace = namespace
-        self._name = name
-        self._pki = PKIStore(client, namespace, name)
+        super().__init__(client, namespace, name)
         self._missing_finalizer: dict[str, list[str]] = {}
         """Finalizers of the state Secret by resourceVersion, if someone removed ours. The next save adds it again."""
         self.deleting = False
@@ -79,22 +76,6 @@ class KubeManagement:
         except NotFound as error:
             raise StateConflict(f"saving {self._source('state')}: the Secret no longer exists") from error
         return str(stored["metadata"]["resourceVersion"])
-
-    async def load_pki(self) -> PKI | None:
-        """The cluster's PKI; None if no part of it exists. Raises TerminalError PKIMissing, naming the Secrets, if a part is missing."""
-        return await self._pki.load()
-
-    async def create_pki(self, pki: PKI) -> None:
-        """Store a new PKI. After a crash the next `load_pki` completes it. Never overwrites (StateConflict)."""
-        await self._pki.create(pki)
-
-    async def replace_pki(self, pki: PKI) -> None:
-        """Replace the PKI. After a crash the next `load_pki` completes it."""
-        await self._pki.replace(pki)
-
-    async def replace_encryption(self, former: str, new: str) -> None:
-        """Replace the keys that encrypt Secrets, unless somebody else has."""
-        await self._pki.replace_encryption(former, new)
 
     async def save_kubeconfig(self, text: str) -> None:
         """Create or update `<name>-kubeconfig`. Raises TerminalError if the Secret was not created by SealCluster."""
@@ -217,9 +198,6 @@ class KubeManagement:
             return
         await self._client.delete(SECRETS, metadata["name"], self._namespace, uid=metadata["uid"])
 
-    async def _find(self, suffix: str) -> dict[str, Any] | None:
-        return await self._client.find(SECRETS, f"{self._name}-{suffix}", self._namespace)
-
     async def _read_reference(self, resource: Resource, reference: str) -> tuple[dict[str, Any], str]:
         source = f"{resource.kind} {self._namespace}/{reference}"
         found = await self._client.find(resource, reference, self._namespace)
@@ -230,6 +208,3 @@ class KubeManagement:
         if resource is SECRETS:
             self._read[reference] = {"metadata": {"resourceVersion": found["metadata"]["resourceVersion"]}, "data": found.get("data") or {}}
         return {"kind": resource.kind, **found}, source
-
-    def _source(self, suffix: str) -> str:
-        return f"Secret {self._namespace}/{self._name}-{suffix}"

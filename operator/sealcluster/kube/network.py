@@ -76,9 +76,9 @@ async def first_pod_error(client: KubeClient, workload: Object) -> PodProblem | 
     """Return why a pod of a workload crashes or cannot start, else why one waits for a Node, else why one was refused."""
     namespace, selector = workload["metadata"]["namespace"], workload["spec"]["selector"].get("matchLabels") or {}
     labels = ",".join(f"{key}={value}" for key, value in selector.items())
-    pods = [pod async for pod in client.pages(PODS, namespace, labels=labels) if not _is_ready(pod)] if labels else []
+    pods = [pod async for pod in client.pages(PODS, namespace, labels=labels) if not is_ready(pod)] if labels else []
     if workload["kind"] != "Job":  # a failed pod of a Job is the reason that is looked for
-        pods = [pod for pod in pods if not _has_ended(pod)]
+        pods = [pod for pod in pods if not has_ended(pod)]
     for pod in pods:
         error, container = pod_error(pod)
         if container:
@@ -126,7 +126,7 @@ async def _unready_pods(client: KubeClient, daemon_set: Object) -> list[UnreadyP
     found, crashed = [], []
     async for pod in client.pages(PODS, daemon_set["metadata"]["namespace"], labels=labels):
         owned = any(owner.get("uid") == daemon_set["metadata"]["uid"] for owner in pod["metadata"].get("ownerReferences") or ())
-        if not owned or _is_ready(pod) or _has_ended(pod):
+        if not owned or is_ready(pod) or has_ended(pod):
             continue
         error, container = pod_error(pod)
         found.append(
@@ -141,11 +141,12 @@ async def _unready_pods(client: KubeClient, daemon_set: Object) -> list[UnreadyP
     return found
 
 
-def _is_ready(pod: Object) -> bool:
+def is_ready(pod: Object) -> bool:
+    """Returns whether the pod has the condition Ready."""
     return condition(pod, "Ready").get("status") == "True"
 
 
-def _has_ended(pod: Object) -> bool:
+def has_ended(pod: Object) -> bool:
     """Return True for a pod that never runs again. A shutdown of its host leaves it behind, and its controller makes another."""
     return (pod.get("status") or {}).get("phase") in ("Succeeded", "Failed")
 

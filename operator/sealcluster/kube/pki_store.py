@@ -40,9 +40,9 @@ class PKIStore:
     def __init__(self, client: KubeClient, namespace: str, cluster: str) -> None:
         self._client = client
         self._namespace = namespace
-        self._cluster = cluster
+        self._name = cluster
 
-    async def load(self) -> PKI | None:
+    async def load_pki(self) -> PKI | None:
         """The PKI; None if no part of it exists. Raises TerminalError PKIMissing if a part is missing."""
         staged = await self._find(STAGED)
         if staged is not None:
@@ -50,9 +50,9 @@ class PKIStore:
         found = await self._found()
         if not found:
             return None
-        absent = [f"{self._namespace}/{self._cluster}-{suffix}" for suffix in REQUIRED if suffix not in found]
+        absent = [f"{self._namespace}/{self._name}-{suffix}" for suffix in REQUIRED if suffix not in found]
         if absent:
-            there = [f"{self._cluster}-{suffix}" for suffix in found]
+            there = [f"{self._name}-{suffix}" for suffix in found]
             raise TerminalError(
                 f"reading the cluster's PKI: missing Secrets: {', '.join(absent)}; existing ones: {', '.join(there)}",
                 reason=Reason.PKI_MISSING,
@@ -60,14 +60,14 @@ class PKIStore:
             )
         return self._pki(found)
 
-    async def create(self, pki: PKI) -> None:
+    async def create_pki(self, pki: PKI) -> None:
         """Store a new PKI. Raises StateConflict if a part of one exists."""
         if found := await self._found():
-            there = ", ".join(f"{self._namespace}/{self._cluster}-{suffix}" for suffix in found)
+            there = ", ".join(f"{self._namespace}/{self._name}-{suffix}" for suffix in found)
             raise StateConflict(f"creating the cluster's PKI: these Secrets already exist: {there}", remedy=NOT_INITIALIZED)
         await self._stage(pki, replaces=False)
 
-    async def replace(self, pki: PKI) -> None:
+    async def replace_pki(self, pki: PKI) -> None:
         """Replace the certificate authorities and the service-account key. People may have changed `<name>-encryption`: it stays."""
         await self._stage(pki, replaces=True)
 
@@ -81,7 +81,7 @@ class PKIStore:
         await self._client.patch(SECRETS, found["metadata"]["name"], patch, self._namespace)
 
     async def _stage(self, pki: PKI, *, replaces: bool) -> None:
-        body = secret(self._cluster, STAGED, encode({STAGED_KEY: json.dumps({**asdict(pki), REPLACES: replaces})}), protected=False)
+        body = secret(self._name, STAGED, encode({STAGED_KEY: json.dumps({**asdict(pki), REPLACES: replaces})}), protected=False)
         try:
             staged = await self._client.create(SECRETS, body, self._namespace)
         except Conflict as error:
@@ -108,7 +108,7 @@ class PKIStore:
         await self._client.delete(SECRETS, staged["metadata"]["name"], self._namespace, uid=staged["metadata"]["uid"])
 
     async def _put(self, suffix: str, data: dict[str, str], *, replaces: bool) -> None:
-        body = secret(self._cluster, suffix, data, kind=CAPI_TYPE if suffix in PAIRS else "Opaque")
+        body = secret(self._name, suffix, data, kind=CAPI_TYPE if suffix in PAIRS else "Opaque")
         try:
             await self._client.create(SECRETS, body, self._namespace)
         except Conflict:
@@ -123,10 +123,10 @@ class PKIStore:
         return {suffix: found for suffix, found in zip(SUFFIXES, objects, strict=True) if found is not None}
 
     async def _find(self, suffix: str) -> dict[str, Any] | None:
-        return await self._client.find(SECRETS, f"{self._cluster}-{suffix}", self._namespace)
+        return await self._client.find(SECRETS, f"{self._name}-{suffix}", self._namespace)
 
     def _source(self, suffix: str) -> str:
-        return f"Secret {self._namespace}/{self._cluster}-{suffix}"
+        return f"Secret {self._namespace}/{self._name}-{suffix}"
 
     def _staged(self, found: dict[str, Any]) -> PKI:
         text = text_of(decode(found), STAGED_KEY, self._source(STAGED))

@@ -9,19 +9,14 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core import identity as notes
 from sealcluster.core.errors import TerminalError
-from sealcluster.core.identity import Identity
+from sealcluster.core.identity import AGENT, IDENTITY, OF_THIS_COMPUTER, Identity
 from sealcluster.core.ports import Credentials
 from sealcluster.core.ports.images import IDENTITY_TOKEN
 from sealcluster.readers import user_text
 
 CREDENTIAL_KEYS = ("username", "password", "ssh-privatekey", "passphrase", "ssh-certificate", "become-password")
 """The keys of `kubernetes.io/basic-auth` and `kubernetes.io/ssh-auth`, plus three of our own."""
-AGENT = notes.AGENT
-"""Key with which the command line notes that the user's ssh-agent has keys for the hosts. The operator ignores it."""
-IDENTITY = notes.IDENTITY
-"""Key with which the command line notes the user's key files (`core.identity.Identity`). The operator ignores it."""
 DOCKER_CONFIG_KEY = ".dockerconfigjson"
 
 
@@ -53,7 +48,7 @@ def texts(kind: str, found: Mapping[str, Any]) -> dict[str, str]:
 
 def shared_texts(kind: str, found: Mapping[str, Any]) -> dict[str, str]:
     """Like `texts`, but without the keys in which only the command line has a say."""
-    return {key: text for key, text in texts(kind, found).items() if key not in notes.OF_THIS_COMPUTER}
+    return {key: text for key, text in texts(kind, found).items() if key not in OF_THIS_COMPUTER}
 
 
 def text_of(data: Mapping[str, bytes], key: str, source: str) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from typing import Any
 
 from sealcluster.core.errors import SealError
@@ -126,13 +126,7 @@ class StatusWriter:
             rest = min(MIN_INTERVAL, self._last_write + MIN_INTERVAL - self._clock.now())
             if rest <= 0:
                 return
-            pause = asyncio.ensure_future(self._clock.sleep(rest))
-            offered = asyncio.ensure_future(self._wake.wait())
-            try:
-                await asyncio.wait({pause, offered}, return_when=asyncio.FIRST_COMPLETED)
-            finally:
-                pause.cancel()
-                offered.cancel()
+            await first_of(self._clock.sleep(rest), self._wake.wait())
             self._wake.clear()
 
     async def _write(self, status: Mapping[str, Any]) -> None:
@@ -173,3 +167,15 @@ def outline(status: Mapping[str, Any]) -> tuple[Any, ...]:
     progress = status.get("progress") or {}
     step = progress.get("phase"), progress.get("done")
     return conditions, status.get("observedGeneration"), status.get("phase"), step, status.get("lastHandledRetryAt")
+
+
+async def first_of(*waits: Coroutine[Any, Any, Any]) -> None:
+    """Return when one of them has ended, and cancel the others. Raises its exception."""
+    tasks = {asyncio.ensure_future(wait) for wait in waits}
+    try:
+        done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        for task in done:
+            task.result()
+    finally:
+        for task in tasks:
+            task.cancel()

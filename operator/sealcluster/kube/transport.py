@@ -13,7 +13,6 @@ import tempfile
 import time
 import urllib.parse
 import urllib.request
-from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -35,20 +34,6 @@ STARTING_SECONDS = 60.0
 """Time after a broken connection in which a server may be starting. Until it has read its roles, it forbids every request."""
 
 
-@dataclass(frozen=True, slots=True)
-class ClientIdentity:
-    """Address and credentials for another client in the same process. Paths refer to files; None means not used."""
-
-    server: str
-    ca_path: str | None
-    certificate_path: str | None
-    key_path: str | None
-    authorization: str | None = field(repr=False)
-    """Current value of the Authorization header, ``Bearer <token>``; a pod's token changes every hour."""
-    insecure: bool
-    proxy: str | None
-
-
 class _Rest(RESTClientObject):
     """The library's REST layer with our connection pool."""
 
@@ -68,7 +53,7 @@ class Transport:
     """
 
     def __init__(self, configuration: Any) -> None:
-        self._configuration = configuration
+        self.configuration = configuration
         session = configuration.client_session_kwargs or {}
         # Otherwise the library reads the environment and ~/.netrc for each request, in a thread.
         configuration.client_session_kwargs = {**session, "middlewares": (_refuse_redirects,), "trust_env": False}
@@ -154,7 +139,7 @@ class Transport:
         return broken_at is not None and time.monotonic() - broken_at < STARTING_SECONDS
 
     async def _request(self, method: str, url: str, doing: str, types: dict[str, str], body: Any, seconds: float) -> Answer:
-        headers = {**types, "User-Agent": USER_AGENT, **await self._authorization()}
+        headers = {**types, "User-Agent": USER_AGENT, **await self.authorization()}
         limits = aiohttp.ClientTimeout(total=seconds, sock_connect=min(seconds, 10.0))
         closed = Unavailable(f"{doing}: the connections to {self.server} were closed", retryable=False)
         if self._closed:
@@ -178,22 +163,9 @@ class Transport:
                 raise
             raise closed from error
 
-    async def identity(self) -> ClientIdentity:
-        """Settings for another client. Only for transports whose keys are in files (`from_file`, `in_cluster`)."""
-        config = self._configuration
-        return ClientIdentity(
-            server=self.server,
-            ca_path=config.ssl_ca_cert,
-            certificate_path=config.cert_file,
-            key_path=config.key_file,
-            authorization=(await self._authorization()).get("authorization"),
-            insecure=not config.verify_ssl,
-            proxy=config.proxy,
-        )
-
     def anonymous(self) -> Transport:
         """Other connections to the same server, without our identity. A client certificate of ours would count more than a token."""
-        ours = self._configuration
+        ours = self.configuration
         return Transport(
             Configuration(
                 host=ours.host,
@@ -210,10 +182,11 @@ class Transport:
         theirs._token = token
         return theirs
 
-    async def _authorization(self) -> dict[str, str]:
+    async def authorization(self) -> dict[str, str]:
+        """Returns the header that proves who we are, with a token that is still valid."""
         if self._token:
             return {"authorization": f"Bearer {self._token}"}
-        return {setting["key"]: setting["value"] for setting in (await self._configuration.auth_settings()).values()}
+        return {setting["key"]: setting["value"] for setting in (await self.configuration.auth_settings()).values()}
 
     async def close(self) -> None:
         """Close all connections. Later requests raise Unavailable."""

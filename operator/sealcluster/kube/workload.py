@@ -18,11 +18,9 @@ from functools import partial, wraps
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core.deliveries import NamedImages
 from sealcluster.core.errors import SealError, TransientError
-from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, LeaderLease, ServingRequest
-from sealcluster.core.network_facts import NetworkObjects
-from sealcluster.core.objects import Object, ObjectId, PodProblem
+from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, ServingRequest
+from sealcluster.core.objects import Object, ObjectId
 from sealcluster.core.ports import PKI, ApiServer, Clock, DrainPods, HostTarget, SshWay
 from sealcluster.core.ports.workload import OFF_FOR_GOOD, Remains
 from sealcluster.kube import bootstrap_tokens, discovery
@@ -88,6 +86,11 @@ def _with_client(
     return call
 
 
+def _sent(request: Callable[Concatenate[KubeClient, P], Awaitable[T]]) -> Callable[Concatenate[KubeWorkload, P], Coroutine[Any, Any, T]]:
+    """Make a method of a request that needs nothing but a client."""
+    return lambda workload, /, *args, **named: workload._call(lambda client: request(client, *args, **named))
+
+
 class KubeWorkload:
     """The API of one cluster. `session` returns its connections, which open at first use and belong to `KubeWorkloads`."""
 
@@ -96,6 +99,15 @@ class KubeWorkload:
         self._open_tunnel = open_tunnel
         self._endpoints = tuple(endpoints)
         self._clock = clock
+
+    network_objects = _sent(network_objects)
+    leader_leases = _sent(leader_leases)
+    lease_refusal = _sent(lease_refusal)
+    return_node = _sent(on_conflict(PATCH_ATTEMPTS)(remove_our_taint))
+    dependents = _sent(discovery.dependents)
+    named_images = _sent(named_images)
+    api_versions = _sent(discovery.api_versions)
+    pod_problem = _sent(first_pod_error)
 
     async def facts(self) -> ClusterFacts:
         try:
@@ -115,17 +127,6 @@ class KubeWorkload:
             return None
         transport, _ = await self._session()
         return KubeClient(transport, server=_url(endpoint), timeout=REQUEST_SECONDS, attempts=2, retry_timeout=REQUEST_SECONDS)
-
-    async def network_objects(self) -> NetworkObjects:
-        return await self._call(network_objects)
-
-    async def leader_leases(self) -> Mapping[str, LeaderLease]:
-        """Read the Leases of the scheduler and the controller manager."""
-        return await self._call(leader_leases)
-
-    async def lease_refusal(self, name: str) -> str:
-        """Return why the API server refuses a write of this Lease; empty if it does not."""
-        return await self._call(lambda client: lease_refusal(client, name))
 
     async def pod_refusal(self) -> str:
         """Return the error with which the API server fails to admit a new pod; empty if it does not."""
@@ -211,11 +212,6 @@ class KubeWorkload:
         return await free_round(client, name, uid, value)
 
     @_with_client
-    @on_conflict(PATCH_ATTEMPTS)
-    async def return_node(self, client: KubeClient, name: str) -> None:
-        await remove_our_taint(client, name)
-
-    @_with_client
     async def delete_node(self, client: KubeClient, name: str, uid: str) -> None:
         """Delete the Node with this UID. Does nothing if it is gone or replaced by a new Node with the same name."""
         try:
@@ -273,18 +269,6 @@ class KubeWorkload:
 
     async def delete_object(self, object_id: ObjectId, uid: str, *, orphan: bool = False) -> None:
         await self._with_objects(lambda objects, client: objects.delete(client, object_id, uid, orphan=orphan))
-
-    async def dependents(self) -> tuple[Object, ...]:
-        return await self._call(discovery.dependents)
-
-    async def named_images(self) -> NamedImages:
-        return await self._call(named_images)
-
-    async def api_versions(self) -> frozenset[str]:
-        return await self._call(discovery.api_versions)
-
-    async def pod_problem(self, workload: Object) -> PodProblem | None:
-        return await self._call(lambda client: first_pod_error(client, workload))
 
     @_with_client
     async def _with_objects(self, client: KubeClient, work: Callable[[Objects, KubeClient], Awaitable[T]]) -> T:
@@ -435,11 +419,6 @@ class KubeWorkloads:
 
         return KubeWorkload(session, endpoints, self._clock, self._open_tunnel)
 
-    @property
-    def sessions(self) -> int:
-        """Number of open connection pools."""
-        return sum(pool.transport is not None for pool in self._pools.values())
-
     async def close(self) -> None:
         """Close every pool."""
         for key in list(self._pools):
@@ -463,11 +442,8 @@ class KubeWorkloads:
             transport = pool.transport
         if pool.idle is not None:
             pool.idle.cancel()
-        pool.idle = asyncio.get_running_loop().call_later(self._idle, self._expire, key)
+        pool.idle = asyncio.get_running_loop().call_later(self._idle, lambda: self._run_in_background(self._drop(key)))
         return transport, pool
-
-    def _expire(self, key: tuple[str, str, str]) -> None:
-        self._run_in_background(self._drop(key))
 
     def _end(self, transport: Transport) -> None:
         del self._retired[transport]

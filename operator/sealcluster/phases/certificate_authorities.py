@@ -14,7 +14,7 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
 from sealcluster.rules.encryption import lost_keys_message, lost_keys_remedy
 from sealcluster.rules.kubeadm_inputs import certificate_policy
-from sealcluster.rules.preflight.checks import blockers, preflight
+from sealcluster.rules.preflight.checks import excluded, preflight
 
 CREATE = ActionType("create", "create the CAs", Stops.NOTHING)
 
@@ -43,7 +43,7 @@ class CertificateAuthorities(Phase):
     def _waiting_for(view: ClusterView) -> Wait | None:
         """Return what the creation waits for, or None if it can start."""
         checks = preflight(view)
-        passed = any(host.facts is not None and not blockers(checks, host.name) for host in view.control_plane)
+        passed = any(host.facts is not None and not excluded(checks, [host.name]) for host in view.control_plane)
         if passed and view.rootfs is not None:
             return None
         return waits.for_step("a control-plane host that passes preflight, and the cluster images", "pull-images")

@@ -72,12 +72,7 @@ def _describe_missing(names: tuple[str, ...]) -> str:
     """Return why a host that lacks these certificates needs new ones. Without names, the CAs are the reason."""
     if not names:
         return "the CAs are missing, or were rotated"
-    return f"missing: {_abbreviate(names)}"
-
-
-def _abbreviate(names: tuple[str, ...]) -> str:
-    """Return two of the names and the number of the others. A dozen would fill the line in status, plan and log."""
-    return short_list(names, 2)
+    return f"missing: {short_list(names, most=2)}"
 
 
 class Certificates(Phase):
@@ -159,7 +154,7 @@ class Certificates(Phase):
         if host.missing_certificates:
             why = _describe_missing(host.missing_certificates)
         else:
-            why = f"two thirds of their life have passed: {_abbreviate(certificates_to_renew(view, host))}"
+            why = f"two thirds of their life have passed: {short_list(certificates_to_renew(view, host), most=2)}"
         waiting_for = wrong_clock(view)
         if not waiting_for and not expires_soon(view, host):
             waiting_for = _renewal_waits_for(view, host)

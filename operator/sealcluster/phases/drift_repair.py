@@ -82,8 +82,7 @@ class DriftRepair(Phase):
         if host is None or host.facts is None:
             return
         for addon in deleted_addons(view):
-            last = host.facts.journal.get(f"create-{addon}")
-            is_recent = last is not None and last.state == "done" and abs(view.clock_of(host) - last.time) < CREATION_PAUSE
+            is_recent = host.done(f"create-{addon}") and abs(view.seconds_since(host, f"create-{addon}")) < CREATION_PAUSE
             wait = waits.for_time(f"{addon} to start") if is_recent else None
             yield Action(self.name, CREATE, host.name, subject=addon, why="it was deleted", waiting_for=wait)
 

@@ -44,7 +44,7 @@ from sealcluster.phases.steps.after_restore import (
     REFRESH_JOB,
     delete_former_nodes,
     encrypt_secrets,
-    record_present_addresses,
+    record_done,
     refresh_configuration,
     restart_host_pods,
 )
@@ -170,7 +170,7 @@ class EtcdRestore(Phase):
         elif action.type is RESTART_PODS:
             await restart_host_pods(context, view, view.hosts[action.host])
         elif action.type is RECORD_ADDRESSES:
-            await record_present_addresses(context, view)
+            await record_done(context, view, {Pending.ADDRESSES})
         elif action.type is ENCRYPT:
             await encrypt_secrets(context, view)
         elif action.type in (ADD, PROMOTE):

@@ -4,7 +4,6 @@ A database never shrinks by itself. While etcd is full, the API servers cannot e
 first write a key.
 """
 
-import math
 from collections.abc import Callable, Iterable
 
 from sealcluster.api.conditions import Reason
@@ -104,7 +103,7 @@ class EtcdSpace(Phase):
         is_wasteful = unused >= max(database.size / 2, WORTHWHILE)
         if not is_urgent and not is_wasteful:
             return False
-        if not UPKEEP.allows(host) or _seconds_since_defragmentation(view, host) < COOLDOWN:
+        if not UPKEEP.allows(host) or abs(view.seconds_since(host, DEFRAGMENT_JOB)) < COOLDOWN:
             return False
         goes_unnoticed = etcd_state(view).redundant and closed_window(view, self.name) is None
         if not is_urgent and not goes_unnoticed:
@@ -165,12 +164,5 @@ def _may_shrink(view: ClusterView, host: HostView, etcd: EtcdFacts) -> bool:
         return True
     is_unchanged = host.done(DEFRAGMENT_JOB, _content_digest(etcd))
     cooldown = COOLDOWN if is_unchanged else COOLDOWN_WHILE_FULL
-    return _seconds_since_defragmentation(view, host) >= cooldown
-
-
-def _seconds_since_defragmentation(view: ClusterView, host: HostView) -> float:
-    """Return the seconds since the last attempt to defragment this member, or infinity if there was none."""
-    if host.facts is None or DEFRAGMENT_JOB not in host.facts.journal:
-        return math.inf
     # A time in the future comes from a clock that was wrong.
-    return abs(view.clock_of(host) - host.facts.journal[DEFRAGMENT_JOB].time)
+    return abs(view.seconds_since(host, DEFRAGMENT_JOB)) >= cooldown

@@ -217,8 +217,7 @@ def _attempt_digest(view: ClusterView) -> str:
 
 def _must_reset(view: ClusterView, host: HostView) -> bool:
     """Return whether the attempt on record has begun on the host, but has neither succeeded nor been reset."""
-    assert host.facts is not None
-    entry = host.facts.journal.get(INIT_JOB)
+    entry = host.last_run(INIT_JOB)
     if not view.state.init.attempt or entry is None:
         return False
     identity = _attempt_digest(view)
@@ -243,7 +242,7 @@ def _has_unrecorded_cluster(view: ClusterView, host: HostView) -> bool:
     """Return whether the host has joined, or has run a `kubeadm init` that the state record does not know."""
     if host.done(JOIN_JOB):
         return True
-    entry = host.facts.journal.get(INIT_JOB) if host.facts is not None else None
+    entry = host.last_run(INIT_JOB)
     if entry is None or entry.state not in ("started", "done"):
         return False
     recorded = {init_digest(view.state.cluster_id, attempt) for attempt in range(view.state.init.attempt + 1)}

@@ -137,9 +137,7 @@ def _why_replace(view: ClusterView, host: HostView) -> str | None:
     has_failed = any(symptom.subject == KUBELET for symptom in host.symptoms)
     if has_failed and host.kubelet_expiry is None and not host.foreign and not host.node_missing:
         return "its client certificate is missing or damaged"
-    if host.facts is None or REPLACE_JOB not in host.facts.journal:
-        return None
-    if view.joined(host) and not host.done(REPLACE_JOB):
+    if host.unfinished(REPLACE_JOB) and view.joined(host):
         return "their installation was interrupted"
     return None
 

@@ -72,7 +72,7 @@ class LoadBalancer(Phase):
     def _next_action(self, view: ClusterView, host: HostView) -> Action | None:
         """Plan to write the load balancer, to wait for it, or to connect kubelet to it. Return None if all is done."""
         if balancer(view, host) != EXTERNAL:
-            if _write_was_interrupted(host) or not balancer_written(view, host):
+            if host.unfinished(WRITE_JOB) or not balancer_written(view, host):
                 return Action(self.name, WRITE, host.name, why="its list of API servers differs", job=WRITE_JOB)
             if not balancer_answers(view, host):
                 wait = waits.for_health("the load balancer to answer", host.name)
@@ -130,11 +130,6 @@ def _connect_job(view: ClusterView) -> Job:
     """Return the job that points kubelet to the control plane's name, which leads to the load balancer."""
     server = f"https://{view.spec.endpoint.domain}:{view.spec.endpoint.port}"
     return Job("connect-kubelet", digest(server), ConnectKubelet(server), timeout=60)
-
-
-def _write_was_interrupted(host: HostView) -> bool:
-    """Return whether the job that writes the load balancer has begun on the host and has not succeeded."""
-    return host.facts is not None and WRITE_JOB in host.facts.journal and not host.done(WRITE_JOB)
 
 
 def _kubelet_bypasses_balancer(host: HostView) -> bool:

@@ -265,9 +265,7 @@ def _redirects_apply(view: ClusterView, wanted: tuple[tuple[str, str], ...]) -> 
 
 def _has_redirects(host: HostView) -> bool:
     """Return True if redirects were set on the host, and not removed since."""
-    if host.facts is None or REDIRECT_JOB not in host.facts.journal:
-        return False
-    return not host.done(REDIRECT_JOB, digest())  # their removal has the digest of nothing
+    return host.last_run(REDIRECT_JOB) is not None and not host.done(REDIRECT_JOB, digest())  # their removal has the digest of nothing
 
 
 def _redirect_digest(view: ClusterView, host: HostView) -> str:

@@ -145,8 +145,7 @@ def _has_loaded_keys(view: ClusterView, host: HostView) -> bool:
     """Return whether the host has the cluster's keys, and its API server has had the time to load them."""
     if host.facts is None or encryption_files_to_rewrite(view, host):
         return False
-    written = host.facts.journal.get(REWRITE_JOB)
-    return written is None or view.clock_of(host) - written.time >= RELOAD
+    return view.seconds_since(host, REWRITE_JOB) >= RELOAD
 
 
 def _next_key_name(names: tuple[str, ...]) -> str:

@@ -21,7 +21,7 @@ from sealcluster.pki.authority import Authority, discovery_hash, is_successor
 from sealcluster.pki.bundle import ClusterPKI, add_successors, create_pki, load_pki
 from sealcluster.pki.encryption import new_encryption, new_key
 from sealcluster.pki.inspection import is_signed_by, problems, read_certificate
-from sealcluster.pki.leaf_certificates import ClusterIdentity, LeafSpec, admin_leaf, expected_certificates, kubelet_certificates
+from sealcluster.pki.leaf_certificates import LeafSpec, admin_leaf, expected_certificates, kubelet_certificates
 from sealcluster.pki.signing import create_client, sign
 
 KubeconfigWriter = Callable[[str, str, str, str, str, str], str]
@@ -154,8 +154,7 @@ def _renewal(pem: str, ca: Authority) -> float | None:
 
 
 def _leaves(node: NodeIdentity, policy: CertificatePolicy) -> tuple[LeafSpec, ...]:
-    etcd = (node.etcd_server_sans, node.etcd_peer_sans)
-    return expected_certificates(node, ClusterIdentity(policy.endpoint, policy.service_subnet, policy.dns_domain, *etcd), _minor(policy))
+    return expected_certificates(node, policy, _minor(policy))
 
 
 def _minor(policy: CertificatePolicy) -> int:

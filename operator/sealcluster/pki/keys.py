@@ -69,14 +69,9 @@ def spki(key: PublicKey) -> bytes:
     return key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
 
 
-def load_key(pem: bytes, what: str) -> PrivateKey:
-    """Parse an unencrypted PEM private key. `what` names it in errors, which never quote the input."""
-    return _parse(pem, what, validate=True)
-
-
 def public_key_of(pem: bytes, what: str) -> PublicKey:
     """The public half of a PEM private key. It saves the 50 ms in which OpenSSL validates the private half, which is safe because that is not used."""
-    key = _parse(pem, what, validate=False)
+    key = load_key(pem, what, validate=False)
     if isinstance(key, rsa.RSAPrivateKey) and not _consistent(key.private_numbers()):  # hosts must not get a damaged key
         raise TerminalError(
             f"reading the private key of {what}: it is damaged", reason=Reason.PKI_INVALID, remedy="restore it from a backup"
@@ -92,7 +87,8 @@ def _consistent(key: rsa.RSAPrivateNumbers) -> bool:
     return all(key.d % order == part and key.public_numbers.e * part % order == 1 for order, part in exponents)
 
 
-def _parse(pem: bytes, what: str, *, validate: bool) -> PrivateKey:
+def load_key(pem: bytes, what: str, *, validate: bool = True) -> PrivateKey:
+    """Parses a private key. Validating an RSA key is slow, and only a key that signs needs it."""
     try:
         key = load_pem_private_key(pem, password=None, unsafe_skip_rsa_key_validation=not validate)
     except (ValueError, TypeError, UnsupportedAlgorithm):

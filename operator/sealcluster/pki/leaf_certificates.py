@@ -15,27 +15,16 @@ from typing import Literal
 from sealcluster.api.conditions import Reason
 from sealcluster.api.scalars import MAX_NAME_IN_CERTIFICATE, is_certificate_name
 from sealcluster.core.errors import TerminalError
-from sealcluster.core.ports import NodeIdentity
+from sealcluster.core.ports import CertificatePolicy, NodeIdentity
 
 Usage = Literal["server", "client"]
 CAName = Literal["ca", "etcd", "proxy"]
 
+SERVICE_NAMES = ("kubernetes", "kubernetes.default", "kubernetes.default.svc")
 SUPER_ADMIN_MINOR = 29
 """First Kubernetes minor version with super-admin.conf and the group kubeadm:cluster-admins."""
 
 _CN_LIMIT = 64
-
-
-@dataclass(frozen=True, slots=True)
-class ClusterIdentity:
-    """The cluster's names in certificates."""
-
-    endpoint: str
-    """Host part of the control-plane endpoint: a DNS name or an IP address."""
-    service_subnet: str = "10.96.0.0/22"
-    dns_domain: str = "cluster.local"
-    etcd_server_sans: tuple[str, ...] = ()
-    etcd_peer_sans: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +43,7 @@ class LeafSpec:
     """Sign a request without groups as it is. Some kubeadm versions give this user its rights without a group."""
 
 
-def expected_certificates(node: NodeIdentity, cluster: ClusterIdentity, minor: int) -> tuple[LeafSpec, ...]:
+def expected_certificates(node: NodeIdentity, cluster: CertificatePolicy, minor: int) -> tuple[LeafSpec, ...]:
     """All certificates of this control-plane host, in a fixed order. `node.sans` are kubeadm's certSANs; `minor` is 23 for v1.23."""
     admins = admin_groups(minor)
     etcd_clients = () if minor >= SUPER_ADMIN_MINOR else admins
@@ -65,8 +54,8 @@ def expected_certificates(node: NodeIdentity, cluster: ClusterIdentity, minor: i
         # knows whether it creates that binding; without the binding the group is needed.
         LeafSpec("apiserver-kubelet-client", "ca", "kube-apiserver-kubelet-client", admins, groups_optional=minor >= SUPER_ADMIN_MINOR),
         LeafSpec("front-proxy-client", "proxy", "front-proxy-client"),
-        _etcd_leaf("etcd/server", node, cluster.etcd_server_sans),
-        _etcd_leaf("etcd/peer", node, cluster.etcd_peer_sans),
+        _etcd_leaf("etcd/server", node, node.etcd_server_sans),
+        _etcd_leaf("etcd/peer", node, node.etcd_peer_sans),
         LeafSpec("etcd/healthcheck-client", "etcd", "kube-etcd-healthcheck-client", etcd_clients),
         LeafSpec("apiserver-etcd-client", "etcd", "kube-apiserver-etcd-client", etcd_clients),
         LeafSpec("admin.conf", "ca", "kubernetes-admin", admins),
@@ -134,8 +123,8 @@ def service_address(service_subnet: str) -> str:
     return str(ipaddress.ip_network(service_subnet)[1])
 
 
-def _api_server_names(node: NodeIdentity, cluster: ClusterIdentity) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    service = ["kubernetes", "kubernetes.default", "kubernetes.default.svc"]
+def _api_server_names(node: NodeIdentity, cluster: CertificatePolicy) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    service = list(SERVICE_NAMES)
     if cluster.dns_domain:
         service.append(f"kubernetes.default.svc.{cluster.dns_domain}")
     names = (

@@ -36,13 +36,12 @@ UNREADABLE = (yaml.YAMLError, ValueError, RecursionError)
 
 def compose(text: str, max_size: int = MAX_SIZE) -> Iterator[yaml.Node]:
     """Yields the documents of a stream as nodes. Raises LimitExceeded if their total expanded size is more than `max_size`."""
-    for node, _ in _compose(text, max_size):
-        yield node
+    yield from _nodes(_Loader(text, max_size), max_size)
 
 
 def load(text: str, max_size: int = MAX_SIZE) -> list[Any]:
     """Returns the documents of a stream as values. Raises the errors in `UNREADABLE`."""
-    return [loader.construct_document(node) for node, loader in _compose(text, max_size)]
+    return _construct(_Loader(text, max_size), max_size)
 
 
 def load_manifests(text: str, max_size: int) -> list[Any]:
@@ -51,11 +50,11 @@ def load_manifests(text: str, max_size: int) -> list[Any]:
         raise LimitExceeded(f"is longer than {max_size >> 10} KiB", None)
     _check_nodes(text, max_size // NODE_SIZE)
     try:
-        return _construct_manifests(text, max_size)
+        return _construct(_ManifestLoader(text), max_size)
     except yaml.composer.ComposerError as error:
         if "duplicate anchor" not in str(error.context):
             raise
-    return _construct_manifests(_with_unique_anchors(text), max_size)
+    return _construct(_ManifestLoader(_with_unique_anchors(text)), max_size)
 
 
 def _with_unique_anchors(text: str) -> str:
@@ -71,17 +70,8 @@ def _with_unique_anchors(text: str) -> str:
     return str(yaml.emit(events))
 
 
-def _construct_manifests(text: str, max_size: int) -> list[Any]:
-    loader, documents = _ManifestLoader(text), []
-    try:
-        while loader.check_node():
-            node = loader.get_node()
-            assert node is not None
-            max_size -= _ExpandedSize(max_size).measure(node)[0]
-            documents.append(loader.construct_document(node))
-    finally:
-        loader.dispose()
-    return documents
+def _construct(loader: _Loader | _ManifestLoader, max_size: int) -> list[Any]:
+    return [loader.construct_document(node) for node in _nodes(loader, max_size)]
 
 
 def manifest_scalar(node: yaml.ScalarNode) -> Any:
@@ -121,16 +111,14 @@ def describe(error: Exception) -> str:
     return f"{error.problem}{at}" if isinstance(error, LimitExceeded) else f"is not YAML{at}"
 
 
-def _compose(text: str, max_size: int) -> Iterator[tuple[yaml.Node, _Loader]]:
-    if len(text) > max_size:
-        raise LimitExceeded(f"is longer than {max_size >> 10} KiB", None)
-    loader = _Loader(text, max_size)
+def _nodes(loader: _Loader | _ManifestLoader, size_left: int) -> Iterator[yaml.Node]:
+    """Yields the root of each document, as long as all of them fit into the size with their aliases expanded."""
     try:
         while loader.check_node():
             node = loader.get_node()
             assert node is not None
-            loader.size_left -= _ExpandedSize(loader.size_left).measure(node)[0]
-            yield node, loader
+            size_left -= _ExpandedSize(size_left).measure(node)[0]
+            yield node
     finally:
         loader.dispose()
 
@@ -138,10 +126,11 @@ def _compose(text: str, max_size: int) -> Iterator[tuple[yaml.Node, _Loader]]:
 class _Loader(yaml.SafeLoader):
     """Stops as soon as there are too many or too deeply nested nodes, because parsing into nodes is the slowest step."""
 
-    def __init__(self, text: str, size_left: int) -> None:
+    def __init__(self, text: str, max_size: int) -> None:
+        if len(text) > max_size:
+            raise LimitExceeded(f"is longer than {max_size >> 10} KiB", None)
         super().__init__(text)
-        self.size_left = size_left
-        self._nodes_left = size_left // NODE_SIZE
+        self._nodes_left = max_size // NODE_SIZE
         self._depth = 0
 
     def compose_node(self, parent: yaml.Node | None, index: int) -> yaml.Node | None:

@@ -34,10 +34,6 @@ class ConfigChange:
     path: str
     data: str = field(repr=False)
     strategy: str = "override"
-    match: str = ""
-    """Restricts the change to one image, as written in the list of images. Empty: all images."""
-    name: str = ""
-    """metadata.name. Of two changes with the same name, the later one replaces the earlier one."""
 
     def __post_init__(self) -> None:
         if self.strategy not in STRATEGIES:
@@ -55,11 +51,10 @@ class ConfigChange:
     @classmethod
     def from_document(cls, document: Mapping[str, object]) -> ConfigChange:
         """Parse a document of kind Config."""
-        metadata, spec = document.get("metadata") or {}, document.get("spec")
-        if document.get("kind") != "Config" or not isinstance(spec, Mapping) or not isinstance(metadata, Mapping):
+        spec = document.get("spec")
+        if document.get("kind") != "Config" or not isinstance(spec, Mapping):
             raise ConfigError("reading a Config document: kind must be Config and spec a map")
-        values = {key: spec.get(key) for key in ("path", "data", "strategy", "match")}
-        values["name"] = metadata.get("name")
+        values = {key: spec.get(key) for key in ("path", "data", "strategy")}
         texts: dict[str, str] = {}
         for key, value in values.items():
             if value is not None and not isinstance(value, str):

@@ -12,7 +12,7 @@ from sealcluster.core.flags import Flags, parse_flags
 from sealcluster.core.inspection import COMPONENTS, HostInspection, addresses_in
 from sealcluster.readers import yaml_reader
 from sealcluster.render.clusterfile import generated
-from sealcluster.render.clusterfile.kubeadm import Surroundings, split_documents
+from sealcluster.render.clusterfile.kubeadm import Surroundings, section, split_documents
 from sealcluster.render.clusterfile.vip import DEFAULT_VIP, usable_vip
 from sealcluster.render.kubeadm.inputs import FieldError, KubeadmDocuments
 
@@ -104,7 +104,7 @@ def with_edits(control_plane: Sequence[HostInspection]) -> Document:
 
 def component(cluster: Mapping[str, Any], pod: str) -> Document:
     """Return the section of a ClusterConfiguration that describes this static pod."""
-    return section(cluster, COMPONENTS[pod]) if pod in COMPONENTS else section(section(cluster, "etcd"), "local")
+    return section(cluster, COMPONENTS[pod]) if pod in COMPONENTS else section(cluster, "etcd", "local")
 
 
 def extra_args(settings: Document) -> Flags:
@@ -207,12 +207,6 @@ def settings(control_plane: Sequence[HostInspection], hosts: Sequence[HostInspec
         sections.certificates["extraSANs"] = list(names)
     domain, _, number = first.registry.partition(":")
     return sections.parts() | ({"registry": {"domain": domain, "port": int(number)}} if domain else {})
-
-
-def section(document: Mapping[str, Any], name: str) -> Document:
-    """The map of this name; an empty one if there is none."""
-    found = document.get(name)
-    return found if isinstance(found, dict) else {}
 
 
 def mapping(text: str, where: str) -> Document:

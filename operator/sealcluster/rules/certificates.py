@@ -81,9 +81,7 @@ def pending_restart_digest(host: HostView) -> str | None:
 
     An interrupted installation counts too, because it may have written the files.
     """
-    if host.facts is None:
-        return None
-    installation = host.facts.journal.get(CONTROLLERS_JOB)
+    installation = host.last_run(CONTROLLERS_JOB)
     if installation is None or host.done(RESTART_CONTROLLERS_JOB, installation.digest):
         return None
     return installation.digest
@@ -126,8 +124,7 @@ def _uses_current_authorities(host: HostView, pki: PKI) -> bool:
     wanted = _new_authority_digests(pki)
     if host.facts is None or not wanted:
         return True
-    change = host.facts.journal.get(TRUST_JOB)
-    if change is not None and change.state != "done":
+    if host.unfinished(TRUST_JOB):
         return False
     files = host.facts.files
     return all(files[path].actual == wanted[path] for path in wanted if path in files)

@@ -54,6 +54,7 @@ _EXCLUSIVE_STOPS = frozenset({Stops.CONTROLLERS, Stops.API_SERVER, Stops.ETCD, S
 """The disruptions that only one control-plane host may have at a time."""
 
 T = TypeVar("T")
+Found = TypeVar("Found")
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,7 +71,7 @@ class _Request:
         return [h for h in self.view.serving_control_plane if h.name != self.host.name]
 
 
-def first_obstacle(checks: Iterable[Callable[[T], Wait | None]], subject: T) -> Wait | None:
+def first_obstacle(checks: Iterable[Callable[[T], Found | None]], subject: T) -> Found | None:
     """Run the checks in order, and return the wait of the first one that objects."""
     for check in checks:
         if wait := check(subject):

@@ -38,13 +38,7 @@ def application_env(view: ClusterView, host: HostView, image: ImageInfo) -> dict
     The cluster's networks replace an image's defaults, but not what the spec sets: older specs pass these names
     themselves.
     """
-    return {
-        **image.env,
-        **network_env(view),
-        **entry_env(view, image),
-        **_user_env(view, host),
-        **_system_env(view, host),
-    }
+    return {**add_on_env(view, image), **_user_env(view, host), **_system_env(view, host)}
 
 
 def add_on_env(view: ClusterView, image: ImageInfo) -> dict[str, str]:

@@ -11,7 +11,7 @@ from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.permits import CLUSTER_WORK
 from sealcluster.core.plan import ActionType, Problem, Stops
 from sealcluster.core.quorum import etcd_state
-from sealcluster.core.requests import is_served, unused_value, with_served
+from sealcluster.core.requests import open_acknowledgements, unused_value, with_served
 from sealcluster.core.state import InventoryEntry, StateRecord
 from sealcluster.core.unknown import UNKNOWN, Answer, Unknown
 from sealcluster.core.view import ClusterView
@@ -37,20 +37,11 @@ SHOWN = 10
 def acknowledgements(state: StateRecord, annotations: Mapping[str, str]) -> list[tuple[str, str]]:
     """Return the host name and the machine ID of each open acknowledgement, which reads ``NAME=ID[@SUFFIX]``."""
     pairs = []
-    for text in _open_acknowledgements(state, annotations):
+    for text in open_acknowledgements(state, annotations, ACKNOWLEDGE_LOST_ANNOTATION):
         without_suffix = text.partition("@")[0]
         name, _, machine_id = without_suffix.partition("=")
         pairs.append((name, machine_id))
     return pairs
-
-
-def _open_acknowledgements(state: StateRecord, annotations: Mapping[str, str]) -> list[str]:
-    """Return the acknowledgements in the annotation that have not removed a host yet.
-
-    Each counts only once, because a machine that has joined again is not lost.
-    """
-    texts = (text.strip() for text in annotations.get(ACKNOWLEDGE_LOST_ANNOTATION, "").split(","))
-    return [text for text in texts if text and not is_served(state, ACKNOWLEDGE_LOST_ANNOTATION, text)]
 
 
 def with_host_removed(view: ClusterView, state: StateRecord, name: str) -> StateRecord:
@@ -58,7 +49,7 @@ def with_host_removed(view: ClusterView, state: StateRecord, name: str) -> State
 
     The record keeps the host's name, because a restore of etcd may bring its Node back.
     """
-    for text in _open_acknowledgements(view.state, view.annotations):
+    for text in open_acknowledgements(view.state, view.annotations, ACKNOWLEDGE_LOST_ANNOTATION):
         if text.partition("=")[0] == name:
             state = with_served(state, ACKNOWLEDGE_LOST_ANNOTATION, text)
     return state.without_host(name).with_released(name)

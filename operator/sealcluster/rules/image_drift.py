@@ -174,11 +174,8 @@ def _compare_setting(view: ClusterView, host: HostView, setting: KernelSetting, 
 
 def _repaired_recently(view: ClusterView, host: HostView, name: str) -> bool:
     """Return True if the host's last repair of the kernel is recent, and has written this setting."""
-    assert host.facts is not None
-    entry = host.facts.journal.get(KERNEL_JOB)
-    if entry is None or name not in entry.digest.split(":"):
-        return False
-    return view.clock_of(host) - entry.time < SUSPECT_SECONDS
+    entry = host.last_run(KERNEL_JOB)
+    return entry is not None and name in entry.digest.split(":") and view.seconds_since(host, KERNEL_JOB) < SUSPECT_SECONDS
 
 
 def _compare_modules(content: ContentFacts, found: ImageDrift) -> None:

@@ -5,6 +5,7 @@ from dataclasses import replace
 from functools import lru_cache
 
 from sealcluster.api import duration
+from sealcluster.api.hosts import Taint
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, RESET_JOB
 from sealcluster.core.ops import File
@@ -12,14 +13,14 @@ from sealcluster.core.ports import CertificatePolicy, NodeIdentity
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.components import choose_proxy_mode
 from sealcluster.render.kubeadm.documents import certificate_names, parse_documents, patches_directory
-from sealcluster.render.kubeadm.inputs import ClusterInputs, KubeadmDocuments, NodeInputs, Taint, kubernetes_minor
+from sealcluster.render.kubeadm.inputs import ClusterInputs, KubeadmDocuments, NodeInputs, kubernetes_minor
 from sealcluster.rules.environment import host_env
 from sealcluster.rules.node_addresses import addresses_of_move
 
 KUBEADM_FILE = "etc/kubeadm.yml"
 AUDIT_POLICY = "statics/audit-policy.yml"
 
-_parse_once = lru_cache(16)(parse_documents)
+parse_once = lru_cache(16)(parse_documents)
 """A plan needs the documents of the image for each host that has other settings."""
 
 
@@ -70,7 +71,7 @@ def image_documents(view: ClusterView) -> KubeadmDocuments:
     rootfs = view.rootfs
     if rootfs is None or not rootfs.small_files.get(KUBEADM_FILE):
         return KubeadmDocuments()
-    return _parse_once(rootfs.small_files[KUBEADM_FILE], f"{rootfs.name}:{KUBEADM_FILE}")
+    return parse_once(rootfs.small_files[KUBEADM_FILE], f"{rootfs.name}:{KUBEADM_FILE}")
 
 
 def api_server_files(view: ClusterView) -> tuple[File, ...]:
@@ -93,9 +94,7 @@ def node_inputs(view: ClusterView, host: HostView) -> NodeInputs:
     env = host_env(view, host)
     taints: tuple[Taint, ...] | None = ()
     if host.spec is not None and host.spec.taints is not None:
-        taints = tuple(Taint(taint.key, str(taint.effect), taint.value) for taint in host.spec.taints)
-        if not taints:  # an empty list in the spec means no taints at all, not even those of the role
-            taints = None
+        taints = host.spec.taints or None  # an empty list in the spec means no taints at all, not even those of the role
     return NodeInputs(
         name=host.name,
         address=host.node_ip,

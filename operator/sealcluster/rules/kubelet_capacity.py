@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from fractions import Fraction
 from typing import Any
 
+from sealcluster.api.scalars import QUANTITY_UNITS
 from sealcluster.render.kubeadm.inputs import Document
 
 CPU_STATE = "cpu_manager_state"
@@ -40,8 +41,7 @@ FIELDS = (*_LIMITS, *_RESERVATIONS, "evictionHard", *_PLACEMENT)
 """All fields that are compared. `facts.sh` prints the same."""
 
 _QUANTITY = re.compile(r"([0-9]{1,20}(?:\.[0-9]{0,9})?|\.[0-9]{1,9})(m|[kMGT]|[KMGT]i|)")
-_UNITS: dict[str, Fraction | int] = {"m": Fraction(1, 1000), "": 1, "k": 10**3, "M": 10**6, "G": 10**9, "T": 10**12}
-_UNITS |= {"Ki": 1 << 10, "Mi": 1 << 20, "Gi": 1 << 30, "Ti": 1 << 40}
+_UNITS: dict[str, Fraction | int] = {"m": Fraction(1, 1000), **QUANTITY_UNITS}
 
 
 def narrowing_fields(present: Document, wanted: Document) -> list[str]:

@@ -5,7 +5,6 @@ container runtime stay as they are.
 """
 
 from collections.abc import Sequence
-from enum import Enum, auto
 
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import Snapshot
@@ -17,25 +16,14 @@ from sealcluster.core.view import ClusterView
 from sealcluster.rules.names import digest_role
 
 
-class _UpgradeState(Enum):
-    """What a host's journal says of its upgrade to one version."""
-
-    NOT_ON_RECORD = auto()
-    """The host was never upgraded, or its latest upgrade was to another version."""
-    UNFINISHED = auto()
-    """The upgrade is running or has failed."""
-    DONE = auto()
-
-
 def needs_kubeadm(view: ClusterView, host: HostView) -> bool:
     """Return True if `kubeadm upgrade` to the version of the images has to run on the host, or to run again.
 
     It never leads to an older version.
     """
-    state = _upgrade_state(view, host, view.version)
-    if state is _UpgradeState.UNFINISHED:
-        return True
-    if state is _UpgradeState.DONE:
+    if _has_tried(view, host, view.version):
+        if upgrade_interrupted(host):
+            return True
         assert host.facts is not None
         # An upgrade from before the latest update does not count, because the host was rolled back since.
         if host.facts.after(UPGRADE_JOB, UPDATE_JOB):
@@ -48,8 +36,7 @@ def upgrade_interrupted(host: HostView) -> bool:
 
     It may have written some static pods, which then look as if somebody had edited them.
     """
-    entry = host.facts.journal.get(UPGRADE_JOB) if host.facts is not None else None
-    return entry is not None and entry.state != "done"
+    return host.unfinished(UPGRADE_JOB)
 
 
 def snapshot_from(view: ClusterView, version: str) -> tuple[str, Snapshot] | None:
@@ -104,7 +91,7 @@ def next_intermediate(view: ClusterView, host: HostView) -> ImageInfo | None:
     for image in stages(view, host):
         if running < version_numbers(image.version)[:2]:
             return image
-        if _upgrade_state(view, host, image.version) is _UpgradeState.UNFINISHED:
+        if upgrade_interrupted(host) and _has_tried(view, host, image.version):
             return image
     return None
 
@@ -134,12 +121,10 @@ def reached_version(view: ClusterView, hosts: Sequence[HostView]) -> str:
     return view.state.version
 
 
-def _upgrade_state(view: ClusterView, host: HostView, version: str) -> _UpgradeState:
-    """Return how far the host's upgrade to this version has come, by the latest `kubeadm upgrade` in its journal."""
-    entry = host.facts.journal.get(UPGRADE_JOB) if host.facts is not None else None
-    if entry is None or entry.digest != upgrade_digest(view, host, version):
-        return _UpgradeState.NOT_ON_RECORD
-    return _UpgradeState.DONE if entry.state == "done" else _UpgradeState.UNFINISHED
+def _has_tried(view: ClusterView, host: HostView, version: str) -> bool:
+    """Return True if the host's last upgrade was to this version, however it has ended."""
+    entry = host.last_run(UPGRADE_JOB)
+    return entry is not None and entry.digest == upgrade_digest(view, host, version)
 
 
 def upgrade_digest(view: ClusterView, host: HostView, version: str) -> str:

@@ -176,9 +176,13 @@ def _files(view: ClusterView, host: HostView, *, starts_clean: bool, ends_last: 
     port = int(view.spec.endpoint.port)
     vip = str(view.spec.endpoint.vip)
     servers = tuple(f"{backend.node_ip}:{port}" for backend in balanced_hosts(view))
-    node_ip = host.node_ip if kind == LVSCARE else ""
-    files = _render_for_any_worker(kind, balancer_image(view, host), vip, port, servers, starts_clean=starts_clean, ends_last=ends_last)
-    return tuple(replace(file, content=file.content.replace(ANY_NODE.encode(), node_ip.encode())) for file in files)
+    image = balancer_image(view, host)
+    if kind != LVSCARE:
+        return _haproxy_files(image=image, port=port, api_servers=servers, ends_last=ends_last)
+    files = _lvscare_files(
+        image=image, vip=vip, port=port, api_servers=servers, node_ip=ANY_NODE, starts_clean=starts_clean, ends_last=ends_last
+    )
+    return tuple(replace(file, content=file.content.replace(ANY_NODE.encode(), host.node_ip.encode())) for file in files)
 
 
 def balanced_hosts(view: ClusterView) -> list[HostView]:
@@ -197,29 +201,6 @@ def balanced_hosts(view: ClusterView) -> list[HostView]:
     return backends
 
 
-@lru_cache(maxsize=1024)
-def _render_for_any_worker(
-    kind: str,
-    image: str,
-    vip: str,
-    port: int,
-    servers: tuple[str, ...],
-    *,
-    starts_clean: bool,
-    ends_last: bool,
-) -> tuple[File, ...]:
-    """Render the files of a load balancer, with `ANY_NODE` in place of the worker's address.
-
-    The result is cached, because there may be thousands of workers, and their files differ only in that address.
-    """
-    if kind == LVSCARE:
-        return lvscare_files(
-            image=image,
-            vip=vip,
-            port=port,
-            api_servers=servers,
-            node_ip=ANY_NODE,
-            starts_clean=starts_clean,
-            ends_last=ends_last,
-        )
-    return haproxy_files(image=image, port=port, api_servers=servers, ends_last=ends_last)
+# There may be thousands of workers, and their files differ only in the address that `ANY_NODE` stands for.
+_lvscare_files = lru_cache(1024)(lvscare_files)
+_haproxy_files = lru_cache(1024)(haproxy_files)

@@ -11,7 +11,7 @@ from sealcluster.core.facts import NodeFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.objects import short_list
 from sealcluster.core.plan import Problem
-from sealcluster.core.requests import is_served, unused_value, with_served
+from sealcluster.core.requests import open_acknowledgements, unused_value, with_served
 from sealcluster.core.state import StateRecord
 from sealcluster.core.unknown import UNKNOWN, Unknown
 from sealcluster.core.view import ClusterView
@@ -72,7 +72,7 @@ def missing_acknowledgement(view: ClusterView, host: HostView, phase: str) -> Pr
     claims = _stranded_claims(view, host)
     if not claims or not _requires_acknowledgement(view):
         return None
-    acknowledgements = _open_acknowledgements(view)
+    acknowledgements = open_acknowledgements(view.state, view.annotations, ACKNOWLEDGE_DATA_ANNOTATION)
     if any(_host_of(text) == host.name for text in acknowledgements):
         return None
     value = ",".join((*acknowledgements, unused_value(view.state, ACKNOWLEDGE_DATA_ANNOTATION, host.name)))
@@ -92,7 +92,7 @@ def with_acknowledgement_served(view: ClusterView, state: StateRecord, name: str
 
     They count only once, because a later host of that name has other data.
     """
-    for text in _open_acknowledgements(view):
+    for text in open_acknowledgements(view.state, view.annotations, ACKNOWLEDGE_DATA_ANNOTATION):
         if _host_of(text) == name:
             state = with_served(state, ACKNOWLEDGE_DATA_ANNOTATION, text)
     return state
@@ -182,12 +182,6 @@ def _requires_acknowledgement(view: ClusterView) -> bool:
     if policy is None:
         return view.state.guards_volumes
     return policy is LocalVolumePolicy.ACKNOWLEDGE
-
-
-def _open_acknowledgements(view: ClusterView) -> list[str]:
-    """Return the acknowledgements in the annotation that are not served yet."""
-    texts = (text.strip() for text in view.annotations.get(ACKNOWLEDGE_DATA_ANNOTATION, "").split(","))
-    return [text for text in texts if text and not is_served(view.state, ACKNOWLEDGE_DATA_ANNOTATION, text)]
 
 
 def _host_of(acknowledgement: str) -> str:

@@ -57,7 +57,7 @@ def running_job(host: HostView, *steps: str) -> str | None:
 
 def never_ended(host: HostView, step: str) -> bool:
     """Return True if the latest job of this step has started and has no result: it still runs, or a power cut has stopped it."""
-    entry = host.facts.journal.get(step) if host.facts is not None else None
+    entry = host.last_run(step)
     return entry is not None and entry.state == "started"
 
 

@@ -50,13 +50,9 @@ def _move_is_due(view: ClusterView, host: HostView) -> bool:
 
     A host that is leaving does not move.
     """
-    if not _move_was_interrupted(host) and view.ips(host) == view.wanted_ips(host):
+    if not host.unfinished(MOVE_JOB) and view.ips(host) == view.wanted_ips(host):
         return False
     return view.joined(host) and not host.leaving
-
-
-def _move_was_interrupted(host: HostView) -> bool:
-    return host.facts is not None and MOVE_JOB in host.facts.journal and not host.done(MOVE_JOB)
 
 
 def _is_recorded_machine(view: ClusterView, host: HostView) -> bool:
@@ -111,7 +107,7 @@ def address_problems(view: ClusterView, hosts: Iterable[HostView], phase: str) -
 
 def stranded_member_problem(view: ClusterView, host: HostView, phase: str) -> Problem | None:
     """Return the problem of a leaving host without which etcd has no quorum, and which only a move would bring back."""
-    is_stranded = (cut_off(view, host) or _move_was_interrupted(host)) and not running_job(host, MOVE_JOB)
+    is_stranded = (cut_off(view, host) or host.unfinished(MOVE_JOB)) and not running_job(host, MOVE_JOB)
     is_member = host.was_control_plane and view.joined(host)
     if not is_stranded or not is_member or etcd_state(view).healthy:
         return None

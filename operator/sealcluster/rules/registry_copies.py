@@ -41,5 +41,4 @@ def _is_being_created(view: ClusterView) -> bool:
 
 def _ran_recently(view: ClusterView, host: HostView, step: str) -> bool:
     """Return True if the host's journal has this step within the last `HEAD_START` seconds of its own clock."""
-    entry = host.facts.journal.get(step) if host.facts is not None else None
-    return entry is not None and abs(view.clock_of(host) - entry.time) < HEAD_START
+    return abs(view.seconds_since(host, step)) < HEAD_START

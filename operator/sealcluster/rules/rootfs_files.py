@@ -60,16 +60,7 @@ class _Inputs:
     """Changed files whose text is not known, so that they can only be overridden."""
 
 
-@dataclass(frozen=True, slots=True)
-class _CachedError:
-    """Arguments of an error. The exception itself cannot be cached: its traceback grows each time it is raised."""
-
-    message: str
-    reason: Reason
-    remedy: str
-
-
-_cache: SizedCache[tuple[File, ...] | _CachedError] = SizedCache(16 << 20)
+_cache: SizedCache[tuple[File, ...] | TerminalError] = SizedCache(16 << 20)
 
 
 def rootfs_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
@@ -112,29 +103,29 @@ def _render_cached(
     inputs = tuple(_inputs(view, image) for image in images)
     password = view.registry_password
 
-    def compute() -> tuple[File, ...] | _CachedError:
+    def compute() -> tuple[File, ...] | TerminalError:
         texts: Texts = {}
         try:
             for image in inputs:
                 texts.update(_render(image, env, json.loads(extra_json)))
         except TerminalError as error:
-            return _CachedError(error.message, error.reason, error.remedy)
+            return _failure(error.message, error.remedy, error.reason)  # never raised: its traceback would grow each time
         return _as_files(texts, password)
 
-    def size(result: tuple[File, ...] | _CachedError) -> int:
+    def size(result: tuple[File, ...] | TerminalError) -> int:
         """Estimate the bytes that the cache holds for this entry: its key and its result."""
         texts = [("", extra_json), *env.items()]
         for image in inputs:
             texts += [*image.templates, *image.originals]
             texts += [("", change.data) for change, _ in image.changes]
         key_size = sum(getsizeof(name) + getsizeof(text) for name, text in texts)
-        if isinstance(result, _CachedError):
+        if isinstance(result, TerminalError):
             return key_size
         return key_size + sum(len(file.content) for file in result)
 
     result = _cache.get((inputs, tuple(env.items()), password, extra_json), compute, size)
-    if isinstance(result, _CachedError):
-        raise TerminalError(result.message, reason=result.reason, step="render", remedy=result.remedy)
+    if isinstance(result, TerminalError):
+        raise _failure(result.message, result.remedy, result.reason)
     return result
 
 
@@ -166,12 +157,7 @@ def _changes(view: ClusterView, image: ImageInfo) -> Iterable[tuple[ConfigChange
         try:
             yield ConfigChange.from_document(document), IMAGE
         except ConfigError as error:
-            raise TerminalError(
-                f"reading config.yml of image {image.name}: {error}",
-                reason=Reason.TEMPLATE_FAILED,
-                step="render",
-                remedy="fix the image",
-            ) from error
+            raise _failure(f"reading config.yml of image {image.name}: {error}", "fix the image") from error
     for config in view.spec.configs:
         if config.match not in (None, image.name):
             continue
@@ -202,11 +188,9 @@ def _render(inputs: _Inputs, env: Mapping[str, str], extra: Mapping[str, object]
         try:
             rendered = render(text, data, name=f"{inputs.image}:{path}", budget=budget)
         except TemplateError as error:
-            raise TerminalError(
+            raise _failure(
                 f"rendering {path} of image {inputs.image}: {error}",
-                reason=Reason.TEMPLATE_FAILED,
-                step="render",
-                remedy="fix the template in the image, or replace the file with an entry in spec.configs",
+                "fix the template in the image, or replace the file with an entry in spec.configs",
             ) from error
         if path in secret_paths:
             secret_paths.add(target)
@@ -245,18 +229,14 @@ def _apply_change(inputs: _Inputs, change: ConfigChange, old: str, source: str, 
         return apply_config(old, change)
     except ConfigError as error:
         if source == IMAGE:
-            raise TerminalError(
-                f"changing {change.path} of image {inputs.image} by its config.yml: {error}",
-                reason=Reason.TEMPLATE_FAILED,
-                step="render",
-                remedy="fix the image",
-            ) from error
-        raise TerminalError(
-            f"changing {change.path} of image {inputs.image} by spec.configs: {error}",
-            reason=Reason.INVALID_SPEC,
-            step="render",
-            remedy="fix spec.configs",
+            raise _failure(f"changing {change.path} of image {inputs.image} by its config.yml: {error}", "fix the image") from error
+        raise _failure(
+            f"changing {change.path} of image {inputs.image} by spec.configs: {error}", "fix spec.configs", Reason.INVALID_SPEC
         ) from error
+
+
+def _failure(message: str, remedy: str, reason: Reason = Reason.TEMPLATE_FAILED) -> TerminalError:
+    return TerminalError(message, reason=reason, step="render", remedy=remedy)
 
 
 def _as_files(texts: Texts, password: str) -> tuple[File, ...]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Callable
+from contextlib import suppress
 
 import asyncssh
 
@@ -111,18 +112,14 @@ class Channel(asyncssh.SSHClientSession[bytes]):
     def send(self, data: bytes) -> None:
         """Send input as `write` does, but without waiting."""
         if not self.closed and self._chan is not None:
-            try:
+            with suppress(OSError):  # the host has closed the channel, which its reader learns
                 self._chan.write(data)
-            except (BrokenPipeError, OSError):
-                return
 
     def end_input(self) -> None:
         """Send end-of-file."""
         if not self.closed and self._chan is not None:
-            try:
+            with suppress(OSError):  # the host has closed the channel, which its reader learns
                 self._chan.write_eof()
-            except (BrokenPipeError, OSError):
-                return
 
     async def line(self) -> bytes | None:
         """The next output line of the script without its line break; None at the end of the output."""

@@ -77,22 +77,12 @@ class Connection:
         self.redact = Redactor((c.password, c.private_key, c.passphrase, c.become_password))
 
     def __repr__(self) -> str:
-        return f"Connection({self.name} at {self.where})"
-
-    @property
-    def where(self) -> str:
-        """Address and port."""
-        return self.link.where
-
-    @property
-    def host_key(self) -> str:
-        """The accepted host key of the last contact; empty if there is none."""
-        return self.link.host_key
+        return f"Connection({self.name} at {self.link.where})"
 
     @property
     def bastion_keys(self) -> tuple[str, ...]:
         """`host_key` of each jump host, beginning with the one next to the host."""
-        return (self._bastion.host_key, *self._bastion.bastion_keys) if self._bastion is not None else ()
+        return (self._bastion.link.host_key, *self._bastion.bastion_keys) if self._bastion is not None else ()
 
     async def close(self) -> None:
         """Close for good."""
@@ -164,7 +154,7 @@ class Connection:
                 raise output_limit_exceeded(self.name, doing, self._settings.output_limit) from None
             except TimeoutError:
                 kind = HostAnswers if channel is not None and channel.started_at is not None else TransientError
-                raise unreachable(self.name, self.where, f"{doing} did not finish within {within:g} s", kind) from None
+                raise unreachable(self.name, self.link.where, f"{doing} did not finish within {within:g} s", kind) from None
             finally:
                 if channel is not None:
                     channel.abort()

@@ -23,14 +23,7 @@ _PLAIN = (
     "rsa-sha2-512",
     "rsa-sha2-256",
 )
-_CERTIFICATES = (
-    "ssh-ed25519-cert-v01@openssh.com",
-    "ecdsa-sha2-nistp256-cert-v01@openssh.com",
-    "ecdsa-sha2-nistp384-cert-v01@openssh.com",
-    "ecdsa-sha2-nistp521-cert-v01@openssh.com",
-    "rsa-sha2-512-cert-v01@openssh.com",
-    "rsa-sha2-256-cert-v01@openssh.com",
-)
+_CERTIFICATES = tuple(f"{name}-cert-v01@openssh.com" for name in _PLAIN)
 
 
 def line_of(key: asyncssh.SSHKey) -> str:

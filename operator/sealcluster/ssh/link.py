@@ -44,14 +44,9 @@ class Link:
         return f"[{self._address}]:{self._port}" if ":" in self._address else f"{self._address}:{self._port}"
 
     @property
-    def alive(self) -> bool:
-        """Whether the connection is open."""
-        return self._live is not None and not self._live.is_closed()
-
-    @property
     def live(self) -> asyncssh.SSHClientConnection | None:
         """The connection, if it is open."""
-        return self._live if self.alive else None
+        return None if self._live is None or self._live.is_closed() else self._live
 
     @property
     def shared(self) -> bool:
@@ -169,7 +164,7 @@ class Link:
         self._idle = None
         if self._live is None or self._users:
             return
-        if any(other.alive or other._lock.locked() for other in self._tunnelled):  # locked: it is logging in through this host
+        if any(other.live is not None or other._lock.locked() for other in self._tunnelled):  # locked: it is logging in through this host
             self._start_idle_timer()
         else:
             self.drop(self._live)

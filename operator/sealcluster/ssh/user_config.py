@@ -78,7 +78,7 @@ def _values(name: str, file: Path, user: str, port: int) -> Values:
         return read_values(name, file, user, port)
     _refuse_carriage_returns(file)
     words = [*(("-l", user) if user else ()), *(("-p", str(port)) if port else ()), "--", name]
-    usual = file == _file_of_account()  # ssh ignores $HOME
+    usual = file == Path(_account().pw_dir, ".ssh/config")  # ssh ignores $HOME
     values = _ask(program, [*(() if usual else ("-F", str(file))), *words], file)
     if user or values["user"] != [_account().pw_name]:
         return values
@@ -107,10 +107,6 @@ def _account() -> pwd.struct_passwd:
     except KeyError as error:
         text = f"running ssh: this workstation has no user with the ID {os.getuid()}"
         raise invalid_spec(text, "pass addresses instead of names") from error
-
-
-def _file_of_account() -> Path:
-    return Path(_account().pw_dir, ".ssh/config")
 
 
 def _ask(program: str, words: Sequence[str], file: Path) -> Values:

@@ -71,7 +71,7 @@ class KubeReader:
 
     def __init__(self, client: KubeClient, namespaces: Sequence[str] = ()) -> None:
         self._client = client
-        self._namespaces = namespaces
+        self._namespaces: Sequence[str | None] = namespaces or (None,)
         self._snapshot = VisibleClusters()
         self._problem: SealError | None = None
         self._due = float("-inf")
@@ -84,7 +84,7 @@ class KubeReader:
             start = time.monotonic()
             if start >= self._due:
                 try:
-                    bodies = [body async for body in self._bodies()]
+                    bodies = [body for namespace in self._namespaces async for body in self._client.pages(SEALCLUSTERS, namespace)]
                     reading_took = time.monotonic() - start  # a Lease that seems to have expired is watched for some seconds
                     self._snapshot = self._snapshot.updated(map(cluster_of, bodies, await self._presence.of_all(self._client, bodies)))
                     self._problem = None
@@ -94,11 +94,6 @@ class KubeReader:
             if self._problem is not None:
                 raise self._problem.with_traceback(None)
             return self._snapshot
-
-    async def _bodies(self) -> Any:
-        for namespace in self._namespaces or (None,):
-            async for body in self._client.pages(SEALCLUSTERS, namespace):
-                yield body
 
     async def evidence(self, cluster: Cluster) -> tuple[Evidence, ...]:
         """From the Secret `<name>-evidence`."""

@@ -17,13 +17,11 @@ from typing import NamedTuple
 
 from aiohttp import web
 
-from sealcluster.core.evidence import Evidence
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Refused
 from sealcluster.kube.resources import ACCESS_REVIEWS, SEALCLUSTERS
 from sealcluster.kube.transport import Transport
 from sealcluster.ui.clusters import KubeReader, Reader, VisibleClusters
-from sealcluster.ui.view import Cluster
 
 REMEMBER_ALLOWED = 30.0
 """Seconds for which a permission is remembered. An open page closes at most so long after it was withdrawn."""
@@ -60,7 +58,7 @@ class Viewers:
         token = _token(request.headers.get("Authorization", ""))
         if not TOKEN.fullmatch(token):
             raise _unauthorized("Sign in with a token of the management cluster.")
-        return _Viewer(self, token)
+        return _Viewer(self, token, self._client(token))
 
     async def visible(self, token: str) -> VisibleClusters:
         """The SealClusters in namespaces in which the viewer may list them. Raises web.HTTPUnauthorized if the token is not valid."""
@@ -76,10 +74,6 @@ class Viewers:
         names = list(snapshot.namespaces)
         allowed = await asyncio.gather(*(self._may_list(token, answers, name) for name in names))
         return snapshot.only(frozenset(itertools.compress(names, allowed)))
-
-    def reader(self, token: str) -> KubeReader:
-        """Reads with the permissions of the viewer."""
-        return KubeReader(self._client(token))
 
     def _client(self, token: str) -> KubeClient:
         return KubeClient(self._connections.with_token(token), timeout=10, attempts=2, retry_timeout=15)
@@ -99,24 +93,17 @@ class Viewers:
         return allowed
 
 
-class _Viewer:
+class _Viewer(KubeReader):
     """One viewer. Only SealClusters are read with the rights of the operator, after the API server has allowed the viewer to list them."""
 
-    def __init__(self, viewers: Viewers, token: str) -> None:
+    def __init__(self, viewers: Viewers, token: str, own_client: KubeClient) -> None:
+        super().__init__(own_client)  # Secrets are read with the viewer's own rights
         self._viewers = viewers
         self._token = token
 
     async def clusters(self) -> VisibleClusters:
         """The SealClusters that the viewer may see."""
         return await self._viewers.visible(self._token)
-
-    async def evidence(self, cluster: Cluster) -> tuple[Evidence, ...]:
-        """Raises Refused if the viewer may not read the Secret."""
-        return await self._viewers.reader(self._token).evidence(cluster)
-
-    async def preflight(self, cluster: Cluster) -> str | None:
-        """Raises Refused if the viewer may not read the Secret."""
-        return await self._viewers.reader(self._token).preflight(cluster)
 
 
 def _token(header: str) -> str:

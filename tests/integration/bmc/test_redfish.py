@@ -23,12 +23,14 @@ from sealab.plane.ports import free_port
 from sealcluster.api.conditions import Reason
 from sealcluster.bmc import connection
 from sealcluster.bmc.redfish import RedfishBmcs
+from sealcluster.controller.settings import Settings
 from sealcluster.core.errors import LoginRefused, SealError, TerminalError, TransientError
 from sealcluster.core.ports import Bastion, Credentials, HostKeyPolicy
 from sealcluster.core.ports.power import BmcTarget, Power, System
 from sealcluster.host.adapter import SshHosts
+from sealcluster.images.settings import ImageSettings
 from sealcluster.ssh.settings import SshSettings
-from sealcluster.wiring import Adapters
+from sealcluster.wiring import Adapters, read_certificates
 from sshkit.logins import eventually
 from sshkit.sshd import Sshd
 
@@ -341,7 +343,8 @@ async def test_a_closed_port_silence_and_plain_http_are_transient(bmcs, hosts, f
 async def test_only_the_command_line_reaches_local_addresses(fake, bastion, tmp_path, monkeypatch):
     resolve = socket.getaddrinfo
     monkeypatch.setattr(socket, "getaddrinfo", lambda _, *rest, **more: resolve(HERE, *rest, **more))
-    operator, command_line = Adapters(tmp_path / "one", archives=tmp_path), Adapters(tmp_path / "two")
+    operator = Adapters(Settings(store=tmp_path / "one", archives=tmp_path).for_images(read_certificates))
+    command_line = Adapters(ImageSettings(tmp_path / "two"))
     targets = [replace(fake.target, address=address) for address in (HERE, "127.1", "localhost", "bmc.test")]
     for target in (*targets, replace(fake.target, bastion=bastion)):
         await fails(operator.bmcs.systems(target), TerminalError, "no local or link-local address")

@@ -158,7 +158,7 @@ async def test_events_are_shown_by_kubectl_and_counted(
     metadata = cluster["metadata"]
     recorder = EventRecorder(client, SystemClock(), "default", metadata["name"], metadata["uid"], "pod-a")
     for _ in range(3):
-        await recorder.warning("HostUnreachable", "host w1 does not answer")
+        await recorder.record("HostUnreachable", "host w1 does not answer", warning=True)
     found = [e async for e in client.pages(EVENTS, "default") if e["regarding"]["name"] == metadata["name"]]
     assert [(e["reason"], e["series"]["count"]) for e in found] == [("HostUnreachable", 3)]
     described = await asyncio.to_thread(plane.kubectl, "describe", "sealcluster", metadata["name"])

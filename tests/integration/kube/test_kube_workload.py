@@ -340,10 +340,10 @@ async def test_sessions_are_shared_and_close_when_idle(module_plane: Plane, cloc
     workloads = KubeWorkloads(kubeconfig_for, clock, idle=0.2)
     handles = [workloads.open("demo", [master], "localhost", NO_PKI) for _ in range(3)]
     assert all(facts.reachable for facts in await asyncio.gather(*(handle.facts() for handle in handles)))
-    assert (made, workloads.sessions) == (["demo"], 1)
+    assert (made, len(workloads._pools)) == (["demo"], 1)
 
     async def closed() -> bool:
-        return workloads.sessions == 0
+        return len(workloads._pools) == 0
 
     await eventually(closed, "the idle session to close")
     assert (await handles[0].facts()).reachable
@@ -352,7 +352,7 @@ async def test_sessions_are_shared_and_close_when_idle(module_plane: Plane, cloc
     assert (await handles[0].facts()).reachable
     assert made == ["demo"] * 3, "a client certificate must not grow old in use"
     await workloads.close()
-    assert workloads.sessions == 0
+    assert len(workloads._pools) == 0
 
 
 @pytest.mark.parametrize(("approve", "kind"), [(True, "Approved"), (False, "Denied")])

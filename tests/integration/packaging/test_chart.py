@@ -33,7 +33,7 @@ from labkit.chart import (
 from sealcluster.api.conditions import Reason
 from sealcluster.controller.metrics import Metrics
 from sealcluster.controller.phase_durations import Outcome
-from sealcluster.controller.probes import ProbeServer
+from sealcluster.controller.probes import serve_probes
 from sealcluster.controller.settings import PREFIX, Settings
 
 sys.path.insert(0, str(ROOT / "hack"))
@@ -346,15 +346,15 @@ def test_every_setting_can_be_set() -> None:
 async def test_the_operator_answers_where_it_is_asked() -> None:
     operator = container(render("--set", IMAGE))
     async with (
-        ProbeServer("127.0.0.1", 0, alive=str, ready=str, metrics=lambda: (b"", "text/plain")) as server,
+        serve_probes("127.0.0.1", 0, alive=str, ready=str, metrics=bytes) as port,
         aiohttp.ClientSession() as session,
     ):
         for probe in ("startupProbe", "livenessProbe", "readinessProbe"):
             target = operator[probe]["httpGet"]
             assert target["port"] == operator["ports"][0]["name"]
-            async with session.get(f"http://127.0.0.1:{server.port}{target['path']}") as response:
+            async with session.get(f"http://127.0.0.1:{port}{target['path']}") as response:
                 assert response.status == 200
-        async with session.get(f"http://127.0.0.1:{server.port}/nowhere") as response:
+        async with session.get(f"http://127.0.0.1:{port}/nowhere") as response:
             assert response.status == 404
 
 

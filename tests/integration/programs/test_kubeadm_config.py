@@ -3,6 +3,7 @@
 import os
 import shutil
 import subprocess
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -14,11 +15,11 @@ from sealab.gobuild import binary
 from sealab.versions import KUBERNETES, PREVIOUS
 from sealcluster.core.kubeconfigs import COMPLETE_AWK, one_line
 from sealcluster.core.ops import DISCOVERY_FILE
-from sealcluster.core.ports import PKI, NodeIdentity
+from sealcluster.core.ports import PKI, CertificatePolicy, NodeIdentity
 from sealcluster.pki.bundle import create_pki
 from sealcluster.pki.inspection import problems, read_certificate
 from sealcluster.pki.keys import KeyAlgorithm
-from sealcluster.pki.leaf_certificates import ClusterIdentity, LeafSpec, expected_certificates
+from sealcluster.pki.leaf_certificates import LeafSpec, expected_certificates
 from sealcluster.pki.signing import sign
 from sealcluster.render.kubeadm.documents import certificate_names, render_csr, render_discovery, render_init, render_join
 from sealcluster.render.kubeadm.inputs import ClusterInputs, Discovery, KubeadmDocuments, NodeInputs
@@ -137,14 +138,10 @@ class Master:
 
     def leaves(self, minor: int) -> tuple[LeafSpec, ...]:
         names = certificate_names(self.inputs)
-        identity = ClusterIdentity(
-            self.inputs.endpoint_domain,
-            self.inputs.service_subnet,
-            self.inputs.dns_domain,
-            etcd_server_sans=names.etcd_server,
-            etcd_peer_sans=names.etcd_peer,
-        )
-        return expected_certificates(self.identity, identity, minor)
+        inputs = self.inputs
+        policy = CertificatePolicy(f"v1.{minor}.0", inputs.service_subnet, inputs.dns_domain, 3600, 3600, inputs.endpoint_domain)
+        node = replace(self.identity, etcd_server_sans=names.etcd_server, etcd_peer_sans=names.etcd_peer)
+        return expected_certificates(node, policy, minor)
 
     def install(self, leaf: LeafSpec, ca_pem: str, pem: str) -> None:
         if not leaf.name.endswith(".conf"):

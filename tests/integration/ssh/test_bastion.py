@@ -16,7 +16,7 @@ async def test_through_a_bastion(server, pool, tmp_path):
     try:
         connection = pool.connection(target(inner, bastion=jump))
         assert (await say(connection)).stdout == b"hello\n"
-        assert connection.host_key == inner.public
+        assert connection.link.host_key == inner.public
         assert len(server.connections) == 1
         assert server.commands == []
         server.cut()

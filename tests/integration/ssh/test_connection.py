@@ -36,22 +36,22 @@ async def test_the_same_target_shares_its_connection(server, pool):
 
 async def test_the_key_that_the_host_showed_is_recorded(server, pool):
     connection = pool.connection(target(server, keys=TOFU))
-    assert connection.host_key == ""
+    assert connection.link.host_key == ""
     await say(connection)
-    assert connection.host_key == server.public
+    assert connection.link.host_key == server.public
 
 
 async def test_a_key_that_was_accepted_counts_although_the_login_failed(server, pool):
     connection = pool.connection(target(server, Credentials(password="wrong words"), keys=TOFU))
     with pytest.raises(TerminalError):
         await say(connection)
-    assert connection.host_key == server.public
+    assert connection.link.host_key == server.public
     server.passwords.clear()
     other = pool.connection(target(server, Credentials(password="wrong words"), keys=HostKeyPolicy(pinned=PUBLIC)))
     with pytest.raises(TerminalError) as caught:
         await say(other)
     assert caught.value.reason == "HostKeyMismatch"
-    assert other.host_key == "", "a key that was refused is none"
+    assert other.link.host_key == "", "a key that was refused is none"
 
 
 async def test_a_password_works(server, pool):
@@ -193,7 +193,7 @@ async def test_an_idle_connection_closes_and_comes_back(server):
     pool = Pool(SshSettings(idle=0.1))
     connection = pool.connection(target(server))
     await say(connection)
-    await eventually(lambda: not connection.link.alive)
+    await eventually(lambda: connection.link.live is None)
     assert (await say(connection)).rc == 0
     await pool.close()
 

@@ -66,7 +66,7 @@ async def test_the_shells_end_when_the_host_is_idle(server):
         await say(connection)
         await eventually(lambda: server.sessions == 3)
     await eventually(lambda: server.sessions == 0)
-    assert connection.link.alive
+    assert connection.link.live is not None
     await pool.close()
 
 
@@ -74,7 +74,7 @@ async def test_shells_of_a_lost_connection_are_not_used(server, far):
     connection = await busy(far, target(server))
     await eventually(lambda: server.sessions == 2)
     server.cut()
-    await eventually(lambda: not connection.link.alive)
+    await eventually(lambda: connection.link.live is None)
     assert (await say(connection)).stdout == b"hello\n"
 
 

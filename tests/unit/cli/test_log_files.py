@@ -65,7 +65,7 @@ def test_an_unwritable_log_is_reported_once(tmp_path, fresh_logging, capsys):
 def test_a_command_without_a_log_prints_its_error_once(tmp_path):
     """In a process of its own: pytest hears what is logged."""
     (tmp_path / "file").write_text("kind: Cluster\nspec: 3\n")
-    script = f"import sys; sys.argv = ['sealcluster', 'convert', '-f', {str(tmp_path / 'file')!r}]; from sealcluster.cli.main import main; main()"
+    script = f"import sys; sys.argv = ['sealcluster', 'convert', '-f', {str(tmp_path / 'file')!r}]; from sealcluster.cli.start import main; main()"
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
     done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=False, env=environment, timeout=60)
     assert (done.returncode, done.stderr) == (2, "sealcluster: spec: must be a map\n")

@@ -8,9 +8,9 @@ import pytest
 from rich.console import Console
 
 from sealcluster.api import ConditionType, Reason
-from sealcluster.cli.output import progress
-from sealcluster.cli.output.live_progress import LiveDisplay, LiveProgress
-from sealcluster.cli.output.progress import ProgressLines, make_progress
+from sealcluster.cli.output import live_progress, progress
+from sealcluster.cli.output.live_progress import LiveDisplay, LiveProgress, make_progress
+from sealcluster.cli.output.progress import ProgressLines
 from sealcluster.cli.output.report_changes import ReportChanges, waiting_for
 from sealcluster.core.plan import Failure, Problem
 from sealcluster.status.conditions import ConditionValue
@@ -166,9 +166,9 @@ def test_live_progress_keeps_important_events_and_restores_the_terminal(scenario
 )
 def test_live_progress_needs_a_terminal_without_the_log(monkeypatch, tty, verbose, kind):
     real = progress.Console
-    monkeypatch.setattr(progress, "Console", lambda **how: real(**{**how, "file": io.StringIO(), "force_terminal": tty}))
+    monkeypatch.setattr(live_progress, "Console", lambda **how: real(**{**how, "file": io.StringIO(), "force_terminal": tty}))
     monkeypatch.setenv("TERM", "xterm")
-    assert isinstance(make_progress("default", verbose=verbose), kind)
+    assert type(make_progress("default", verbose=verbose)) is kind
 
 
 def test_an_unhealthy_cluster_reports_what_it_waits_for(scenario):

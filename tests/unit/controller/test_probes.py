@@ -2,16 +2,14 @@
 
 import aiohttp
 
-from sealcluster.controller.metrics import CONTENT_TYPE, Metrics
-from sealcluster.controller.probes import ProbeServer
+from sealcluster.controller.metrics import Metrics
+from sealcluster.controller.probes import serve_probes
 
 
 async def test_probes_say_what_is_wrong() -> None:
     wrong = {"alive": "", "ready": "the watch is starting"}
-    server = ProbeServer(
-        "127.0.0.1", 0, alive=lambda: wrong["alive"], ready=lambda: wrong["ready"], metrics=lambda: (Metrics(list).text(), CONTENT_TYPE)
-    )
-    async with server, aiohttp.ClientSession(f"http://127.0.0.1:{server.port}") as session:
+    server = serve_probes("127.0.0.1", 0, alive=lambda: wrong["alive"], ready=lambda: wrong["ready"], metrics=Metrics(list).text)
+    async with server as port, aiohttp.ClientSession(f"http://127.0.0.1:{port}") as session:
 
         async def get(path: str) -> tuple[int, str]:
             async with session.get(path) as response:

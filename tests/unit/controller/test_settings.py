@@ -5,8 +5,9 @@ from pathlib import Path
 import pytest
 
 from labkit.operator_process import settings_from
+from sealcluster.controller.settings import Settings
 from sealcluster.core.errors import TerminalError
-from sealcluster.wiring import Adapters
+from sealcluster.wiring import Adapters, read_certificates
 
 
 def test_nothing_set_is_a_pod_that_watches_everything() -> None:
@@ -103,7 +104,9 @@ def test_the_password_of_a_proxy_is_never_shown() -> None:
 
 
 async def test_settings_of_images_reach_the_image_service(tmp_path: Path) -> None:
-    adapters = Adapters(tmp_path, store_limit=5, proxy="http://proxy.example:3128", no_proxy=("registry.local", ".lan"))
+    settings = Settings(store=tmp_path, store_limit=5, proxy="http://proxy.example:3128", no_proxy=("registry.local", ".lan"))
+    adapters = Adapters(settings.for_images(read_certificates))
     found = adapters.images._settings
+    assert (found.allow_local_addresses, found.archive_directory) == (False, settings.archives)
     assert (found.store_limit, found.proxy, found.no_proxy) == (5, "http://proxy.example:3128", {"registry.local", ".lan"})
     await adapters.close()

@@ -250,7 +250,7 @@ def test_a_busy_process_delays_no_renewal() -> None:
             await asyncio.sleep(60)
             return True
 
-        first.sharing._assign = hang
+        first.sharing.assign = hang
         await asyncio.sleep(100)
         assert first.lost == []
         await first.sharing.leave()

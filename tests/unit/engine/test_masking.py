@@ -11,6 +11,7 @@ from sealcluster.core.errors import SealError
 from sealcluster.core.masking import SecretMask, current_mask, own_mask
 from sealcluster.engine.masking import LearningReader, secrets_in
 from sealcluster.images.mirror import Mirror
+from sealcluster.images.settings import ImageSettings
 from sealcluster.wiring import Adapters
 from simulator import echoes, specs
 from simulator.fake_management import FakeManagement
@@ -114,7 +115,7 @@ async def test_a_guess_of_another_clusters_secret_looks_like_any_other_text():
 
 async def test_the_logins_of_the_settings_are_masked_but_cannot_be_guessed_letter_by_letter(tmp_path):
     mirror = Mirror.parse(["https://me:m1rror-w0rd@mirror.example,other.example=https://t0ken-0nly@mirror.example"])
-    adapters = Adapters(tmp_path, proxy="http://staff:pr0xy%40w0rd@proxy.example:3128", mirror=mirror)
+    adapters = Adapters(ImageSettings(tmp_path, proxy="http://staff:pr0xy%40w0rd@proxy.example:3128", mirror=mirror))
     mask = SecretMask()
     mask.learn_settings(adapters.ports(FakeManagement()).secrets_of_settings)
     await adapters.close()

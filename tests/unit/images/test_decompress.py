@@ -10,7 +10,6 @@ import zstandard
 
 from sealcluster.images.errors import DigestMismatch, ImageCorrupt, TooLarge
 from sealcluster.images.layers.decompress import Span, open_layer
-from sealcluster.images.layers.unpack import Layer
 from sealcluster.images.limits import GIB, Limits
 from unit.images.builders import sha
 
@@ -19,7 +18,7 @@ CONTENT = os.urandom(200_000) + b"\0" * 300_000
 
 def _open(
     tmp_path: Path, packed: bytes, *, digest: str | None = "", diff_id: str = "", limits: Limits | None = None, left: int = GIB
-) -> Layer:
+) -> Span:
     path = tmp_path / "blob"
     path.write_bytes(b"junk" + packed + b"more junk")
     span = Span(path, 4, len(packed))
@@ -35,7 +34,7 @@ def _open(
     )
 
 
-def _content(layer: Layer) -> bytes:
+def _content(layer: Span) -> bytes:
     with layer.path.open("rb") as file:
         file.seek(layer.offset)
         return file.read(layer.size)

@@ -13,9 +13,10 @@ import pytest
 import sealcluster
 from labkit.tools import busybox
 from sealcluster.images.errors import ImageCorrupt, TooLarge, UnsafeImage
+from sealcluster.images.layers.decompress import Span
 from sealcluster.images.layers.parts import Content, PartWriter
 from sealcluster.images.layers.tar_writer import TarWriter
-from sealcluster.images.layers.unpack import Layer, unpack
+from sealcluster.images.layers.unpack import unpack
 from sealcluster.images.limits import Limits
 from sealcluster.images.store.content import ContentStore
 from unit.images.builders import directory, entry, files, hardlink, oci_archive, registry_files, rootfs, sha, symlink, tar
@@ -33,7 +34,7 @@ def cut(store: ContentStore, *layers: bytes, limits: Limits | None = None) -> Co
     for number, content in enumerate(layers):
         path = store.root / f"layer{number}"
         path.write_bytes(content)
-        places.append(Layer(path, 0, len(content)))
+        places.append(Span(path, 0, len(content)))
     bounds = limits or Limits()
     return PartWriter(unpack(places, bounds, "the image"), places, store, bounds, "the image", lambda _: None).write(lambda _: None)
 

@@ -167,10 +167,6 @@ async def test_archives_only_below_the_configured_directory(settings: ImageSetti
     with pytest.raises(ImageNotFound):
         await service.resolve("k", "oci-archive:missing.tar", "amd64", AUTH)
     await service.close()
-    none = ImageService(replace(settings, allow_archives=False))
-    with pytest.raises(InvalidReference, match="not allowed"):
-        await none.resolve("k", "oci-archive:inside.tar", "amd64", AUTH)
-    await none.close()
 
 
 async def test_lost_or_damaged_content_is_pulled_again(registry: Registry, service: ImageService, settings: ImageSettings) -> None:

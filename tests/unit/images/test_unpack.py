@@ -11,24 +11,25 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from sealcluster.images.errors import ImageCorrupt, TooLarge, UnsafeImage
+from sealcluster.images.layers.decompress import Span
 from sealcluster.images.layers.tree import Directory, File, Node, Symlink, walk
-from sealcluster.images.layers.unpack import Layer, unpack
+from sealcluster.images.layers.unpack import unpack
 from sealcluster.images.limits import Limits
 from unit.images.builders import directory, entry, files, hardlink, symlink, tar
 
 F = entry
 
 
-def layers_of(where: Path, contents: Sequence[bytes]) -> list[Layer]:
+def layers_of(where: Path, contents: Sequence[bytes]) -> list[Span]:
     layers = []
     for number, content in enumerate(contents):
         path = where / f"layer{number}"
         path.write_bytes(b"before" + content)
-        layers.append(Layer(path, 6, len(content)))
+        layers.append(Span(path, 6, len(content)))
     return layers
 
 
-def shown(layers: Sequence[Layer], root: Directory) -> dict[str, object]:
+def shown(layers: Sequence[Span], root: Directory) -> dict[str, object]:
     """Return paths with their content: bytes, "-> target", or None for directories."""
 
     def value(node: Node) -> object:

@@ -106,13 +106,14 @@ async def test_get_raises_for_an_absent_object_but_find_and_delete_do_not(api: S
     assert await client.delete(SEALCLUSTERS, "a", "ns") is False
 
 
-async def test_conflicts_distinguish_existing_objects_from_stale_versions(api: ScriptedAPI, client: KubeClient) -> None:
+async def test_existing_objects_and_stale_versions_are_conflicts(api: ScriptedAPI, client: KubeClient) -> None:
     api.will(refusal(409, "AlreadyExists", "exists"), refusal(409, "Conflict", "stale"))
     with pytest.raises(Conflict) as taken:
         await client.create(SECRETS, dict(SECRET), "ns")
     with pytest.raises(Conflict) as stale:
         await client.patch(SECRETS, "a", {}, "ns")
-    assert (taken.value.exists, stale.value.exists) == (True, False)
+    assert taken.value.message.endswith("exists")
+    assert stale.value.message.endswith("stale")
     assert not taken.value.after_lost_reply
     assert isinstance(stale.value, StateConflict)
 

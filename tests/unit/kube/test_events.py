@@ -21,7 +21,7 @@ class FakeClient:
         if self.failure:
             raise self.failure
         if body["metadata"]["name"] in self.taken:
-            raise Conflict("creating Event: it exists", exists=True)
+            raise Conflict("creating Event: it exists")
         self.created.append(body)
 
     async def patch(self, resource: object, name: str, patch: dict[str, Any], namespace: str) -> None:
@@ -46,7 +46,7 @@ def recorder(client: Any, clock: ManualClock) -> EventRecorder:
 
 
 async def test_an_event_is_complete(recorder: EventRecorder, client: FakeClient) -> None:
-    await recorder.warning("HostUnreachable", "host w1 does not answer")
+    await recorder.record("HostUnreachable", "host w1 does not answer", warning=True)
     (event,) = client.created
     assert event["metadata"]["namespace"] == "ns"
     assert event["metadata"]["name"].startswith("demo.")
@@ -65,7 +65,7 @@ async def test_an_event_is_complete(recorder: EventRecorder, client: FakeClient)
 
 async def test_repetitions_are_counted_in_one_event(recorder: EventRecorder, client: FakeClient, clock: ManualClock) -> None:
     for _ in range(10):
-        await recorder.normal("Provisioning", "same")
+        await recorder.record("Provisioning", "same")
         clock.time += SERIES_INTERVAL / 4
     assert len(client.created) == 1
     name = client.created[0]["metadata"]["name"]
@@ -73,66 +73,66 @@ async def test_repetitions_are_counted_in_one_event(recorder: EventRecorder, cli
 
 
 async def test_a_repetition_after_the_window_is_a_new_event(recorder: EventRecorder, client: FakeClient, clock: ManualClock) -> None:
-    await recorder.normal("Provisioning", "same")
+    await recorder.record("Provisioning", "same")
     clock.time += REPEAT_WINDOW
-    await recorder.normal("Provisioning", "same")
+    await recorder.record("Provisioning", "same")
     assert len(client.created) == 2
 
 
 async def test_an_expired_event_is_created_again(recorder: EventRecorder, client: FakeClient, clock: ManualClock) -> None:
-    await recorder.normal("Provisioning", "same")
+    await recorder.record("Provisioning", "same")
     clock.time += SERIES_INTERVAL
     client.failure = NotFound("expired")
-    await recorder.normal("Provisioning", "same")
+    await recorder.record("Provisioning", "same")
     client.failure = None
-    await recorder.normal("Provisioning", "same")
+    await recorder.record("Provisioning", "same")
     assert len(client.created) == 2
 
 
 async def test_events_of_an_earlier_process_are_counted(client: Any, clock: ManualClock) -> None:
-    await EventRecorder(client, clock, "ns", "demo", "u1", "pod-a").warning("HostUnreachable", "same")
+    await EventRecorder(client, clock, "ns", "demo", "u1", "pod-a").record("HostUnreachable", "same", warning=True)
     name = client.created[0]["metadata"]["name"]
     client.taken.add(name)
-    await EventRecorder(client, clock, "ns", "demo", "u1", "pod-b").warning("HostUnreachable", "same")
+    await EventRecorder(client, clock, "ns", "demo", "u1", "pod-b").record("HostUnreachable", "same", warning=True)
     assert len(client.created) == 1
     assert [(n, patch["series"]["count"]) for n, patch in client.patched] == [(name, 2)]
 
 
 async def test_the_rate_of_events_is_limited(recorder: EventRecorder, client: FakeClient, clock: ManualClock) -> None:
     for n in range(BURST * 2):
-        await recorder.normal("Provisioning", f"note {n}")
-    assert (len(client.created), recorder.dropped) == (BURST, BURST)
+        await recorder.record("Provisioning", f"note {n}")
+    assert len(client.created) == BURST
     clock.time += REFILL_SECONDS
-    await recorder.normal("Provisioning", "later")
-    await recorder.normal("Provisioning", "too soon")
+    await recorder.record("Provisioning", "later")
+    await recorder.record("Provisioning", "too soon")
     assert len(client.created) == BURST + 1
 
 
 async def test_a_failure_is_logged_and_not_raised(recorder: EventRecorder, client: FakeClient, caplog: pytest.LogCaptureFixture) -> None:
     client.failure = TransientError("creating Event: etcd is down")
-    await recorder.normal("Provisioning", "same")
+    await recorder.record("Provisioning", "same")
     assert "etcd is down" in caplog.text
 
 
 async def test_a_long_note_is_cut(recorder: EventRecorder, client: FakeClient) -> None:
-    await recorder.normal("Provisioning", "x" * 5000)
+    await recorder.record("Provisioning", "x" * 5000)
     assert len(client.created[0]["note"]) == MAX_NOTE
 
 
 async def test_events_go_on_after_the_clock_was_set_back(recorder: EventRecorder, client: FakeClient, clock: ManualClock) -> None:
-    await recorder.warning("HostUnreachable", "w1")
+    await recorder.record("HostUnreachable", "w1", warning=True)
     clock.time -= 6 * 3600
-    await recorder.warning("HostUnreachable", "w1")
-    await recorder.warning("HostUnreachable", "w2")
+    await recorder.record("HostUnreachable", "w1", warning=True)
+    await recorder.record("HostUnreachable", "w2", warning=True)
     assert [event["note"] for event in client.created] == ["w1", "w1", "w2"]
 
 
 async def test_repetitions_are_counted_after_the_clock_was_set_back(
     recorder: EventRecorder, client: FakeClient, clock: ManualClock
 ) -> None:
-    await recorder.warning("HostUnreachable", "w1")
+    await recorder.record("HostUnreachable", "w1", warning=True)
     clock.time += SERIES_INTERVAL
-    await recorder.warning("HostUnreachable", "w1")
+    await recorder.record("HostUnreachable", "w1", warning=True)
     clock.time -= SERIES_INTERVAL / 2
-    await recorder.warning("HostUnreachable", "w1")
+    await recorder.record("HostUnreachable", "w1", warning=True)
     assert [patch["series"]["count"] for _, patch in client.patched] == [2, 3]

@@ -1,12 +1,14 @@
 """Which certificates a control-plane host needs, and the names in them."""
 
+from dataclasses import replace
+
 import pytest
 
 from sealcluster.core.errors import TerminalError
-from sealcluster.core.ports import NodeIdentity
-from sealcluster.pki.leaf_certificates import ClusterIdentity, expected_certificates, kubelet_certificates, service_address
+from sealcluster.core.ports import CertificatePolicy, NodeIdentity
+from sealcluster.pki.leaf_certificates import expected_certificates, kubelet_certificates, service_address
 
-CLUSTER = ClusterIdentity("apiserver.cluster.local", "10.96.0.0/22", "cluster.local")
+CLUSTER = CertificatePolicy("v1.34.0", "10.96.0.0/22", "cluster.local", 3600, 3600, "apiserver.cluster.local")
 FIRST = NodeIdentity(
     "m1", "10.0.0.11", sans=("127.0.0.1", "apiserver.cluster.local", "10.103.97.2", "10.0.0.11"), new=True, super_admin=True
 )
@@ -64,8 +66,8 @@ def test_api_server_names_have_no_duplicates():
 
 
 def test_certificates_of_etcd_have_the_additional_names():
-    cluster = ClusterIdentity("e", etcd_server_sans=("etcd.example", "192.0.2.1"), etcd_peer_sans=("10.0.0.12",))
-    leaves = {leaf.name: leaf for leaf in expected_certificates(SECOND, cluster, 34)}
+    node = replace(SECOND, etcd_server_sans=("etcd.example", "192.0.2.1"), etcd_peer_sans=("10.0.0.12",))
+    leaves = {leaf.name: leaf for leaf in expected_certificates(node, CLUSTER, 34)}
     assert leaves["etcd/server"].dns_names == ("m2", "localhost", "etcd.example")
     assert leaves["etcd/server"].addresses == ("10.0.0.12", "127.0.0.1", "::1", "192.0.2.1")
     assert leaves["etcd/peer"].addresses == ("10.0.0.12", "127.0.0.1", "::1")
@@ -73,7 +75,7 @@ def test_certificates_of_etcd_have_the_additional_names():
 
 def test_an_address_as_endpoint_and_a_wildcard_as_name():
     node = NodeIdentity("m1", "10.0.0.11", sans=("*.example.org", "fd00::1"))
-    leaf = expected_certificates(node, ClusterIdentity("192.0.2.10"), 34)[0]
+    leaf = expected_certificates(node, replace(CLUSTER, endpoint="192.0.2.10"), 34)[0]
     assert "192.0.2.10" in leaf.addresses and "fd00::1" in leaf.addresses and "*.example.org" in leaf.dns_names
 
 

@@ -3,8 +3,9 @@
 from collections.abc import Iterator
 from pathlib import Path
 
+from sealcluster.api.hosts import Taint
 from sealcluster.render.kubeadm.documents import render_init, render_join
-from sealcluster.render.kubeadm.inputs import ClusterInputs, Discovery, KubeadmDocuments, NodeInputs, Taint
+from sealcluster.render.kubeadm.inputs import ClusterInputs, Discovery, KubeadmDocuments, NodeInputs
 
 GOLDEN = Path(__file__).resolve().parents[2] / "golden" / "kubeadm"
 MINORS = range(23, 38)
@@ -50,7 +51,7 @@ def cases() -> Iterator[tuple[str, str]]:
         yield f"v1.{minor}-join-worker.yaml", render_join(cluster(minor), worker, DISCOVERY, control_plane=False)
     for minor in (23, 34):
         layered = cluster(minor, user_documents=USER, image_documents=IMAGE, image_service_endpoint="unix:///var/run/image-cri-shim.sock")
-        tainted = NodeInputs("m2", "10.0.0.12", taints=(Taint("dedicated", "NoSchedule", "infra"),))
+        tainted = NodeInputs("m2", "10.0.0.12", taints=(Taint(key="dedicated", effect="NoSchedule", value="infra"),))
         yield f"v1.{minor}-layers-init.yaml", render_init(layered, first)
         yield f"v1.{minor}-layers-join-master.yaml", render_join(layered, tainted, DISCOVERY, control_plane=True)
         yield f"v1.{minor}-single-init.yaml", render_init(cluster(minor, single_node=True, vip=None, proxy_mode="iptables"), first)

@@ -86,7 +86,7 @@ def test_paths_that_leave_the_tree_are_refused(path: str) -> None:
 
 def test_reads_a_document() -> None:
     document = {"kind": "Config", "metadata": {"name": "n"}, "spec": {"path": "etc/a", "data": "x", "strategy": "append", "match": "img"}}
-    assert ConfigChange.from_document(document) == ConfigChange("etc/a", "x", "append", "img", "n")
+    assert ConfigChange.from_document(document) == ConfigChange("etc/a", "x", "append")
     assert ConfigChange.from_document({"kind": "Config", "spec": {"path": "etc/a"}}) == ConfigChange("etc/a", "")
 
 

@@ -6,10 +6,11 @@ from datetime import timedelta
 import pytest
 import yaml
 
+from sealcluster.api.hosts import Taint
 from sealcluster.render.kubeadm.components import choose_proxy_mode
 from sealcluster.render.kubeadm.defaults import DEFAULT_AUDIT_POLICY, go_duration, shutdown_flags, with_shutdown_flags
 from sealcluster.render.kubeadm.documents import certificate_names, init_documents, parse_documents, render_csr, render_init, render_join
-from sealcluster.render.kubeadm.inputs import FieldError, KubeadmDocuments, NodeInputs, Taint
+from sealcluster.render.kubeadm.inputs import FieldError, KubeadmDocuments, NodeInputs
 from unit.render.kubeadm_cases import DISCOVERY, GOLDEN, IMAGE, MINORS, TOKEN, USER, cases, cluster
 
 NODE = NodeInputs("m1", "10.0.0.11")
@@ -149,7 +150,7 @@ def test_a_single_machine_takes_workloads_unless_its_taints_say_otherwise():
     ],
 )
 def test_a_masters_own_taint_comes_on_top_of_the_roles(minor, keys):
-    node = replace(NODE, taints=(Taint("dedicated", "NoExecute"),))
+    node = replace(NODE, taints=(Taint(key="dedicated", effect="NoExecute"),))
     taints = joined(cluster(minor), node)["nodeRegistration"]["taints"]
     assert [taint["key"] for taint in taints] == [*keys, "dedicated"]
     assert taints[-1] == {"key": "dedicated", "effect": "NoExecute"}

@@ -26,7 +26,7 @@ class Arch(StrEnum):
 
 
 @dataclass(frozen=True)
-class ImageOptions:
+class _OwnOptions:
     """What all subcommands take."""
 
     arch: Annotated[list[Arch] | None, typer.Option("--arch", metavar="ARCH", help="amd64 or arm64. Repeatable.")] = None
@@ -39,19 +39,22 @@ class ImageOptions:
     ] = None
 
 
-def _work(options: ImageOptions, registries: RegistryOptions, output: OutputOptions, context: Context) -> ImageWork:
+@dataclass(frozen=True)
+class ImageOptions(OutputOptions, RegistryOptions, _OwnOptions):
+    """The options that all image commands have. The help lists those of the last base first."""
+
+
+def _work(options: ImageOptions, context: Context) -> ImageWork:
     from sealcluster.cli.image_work import ImageWork  # noqa: PLC0415 - slow to load; other commands do not need it
     from sealcluster.cli.input.registry_logins import WorkstationLogins  # noqa: PLC0415 - as above
 
     architectures, logins = [str(arch) for arch in dict.fromkeys(options.arch or ())], WorkstationLogins(options.auth_file)
-    return ImageWork(context, registries, output.format, architectures, options.recipe or 0, logins)
+    return ImageWork(context, options, options.format, architectures, options.recipe or 0, logins)
 
 
 def build(
     source: Annotated[str, typer.Argument(metavar="SOURCE", help="A built-in name such as kubernetes:vX.Y.Z, or a directory.")],
     options: ImageOptions,
-    registries: RegistryOptions,
-    output: OutputOptions,
     context: Context,
     file: Annotated[Path | None, typer.Option(metavar="FILE", dir_okay=False, help="Archive to write (default: SOURCE.tar).")] = None,
     tag: Annotated[str | None, typer.Option(metavar="NAME", help="Name of a directory's image in the archive.")] = None,
@@ -60,14 +63,12 @@ def build(
 
     A directory has manifests in manifests/ and Helm charts in charts/. Their container images are packed too.
     """
-    _work(options, registries, output, context).build(source, file, tag)
+    _work(options, context).build(source, file, tag)
 
 
 def bundle(
     file: Annotated[Path, typer.Option(metavar="FILE", dir_okay=False, help="Archive to write. Its name ends in .tar.")],
     options: ImageOptions,
-    registries: RegistryOptions,
-    output: OutputOptions,
     context: Context,
     images: Annotated[
         list[str] | None, typer.Argument(metavar="IMAGE", help="Cluster images as for `run`, the root file system first.")
@@ -88,50 +89,42 @@ def bundle(
 
     At a site without internet, pass the archive to --mirror. The references in the cluster's spec stay the same.
     """
-    _work(options, registries, output, context).bundle(images or (), manifest, file, upgrade_from, network, add_ons or ())
+    _work(options, context).bundle(images or (), manifest, file, upgrade_from, network, add_ons or ())
 
 
 def inspect(
     image: Annotated[str, typer.Argument(metavar="IMAGE", help="A built-in name, a reference or a file.")],
     options: ImageOptions,
-    registries: RegistryOptions,
-    output: OutputOptions,
     context: Context,
 ) -> None:
     """Show what a cluster image contains and what it was built from. Pulls or builds it if the store lacks it."""
-    _work(options, registries, output, context).inspect(image)
+    _work(options, context).inspect(image)
 
 
 def push(
     image: Annotated[str, typer.Argument(metavar="IMAGE", help="A built-in name, a reference or an OCI archive.")],
     target: Annotated[str, typer.Argument(metavar="TARGET", help="REGISTRY/REPOSITORY:TAG.")],
     options: ImageOptions,
-    registries: RegistryOptions,
-    output: OutputOptions,
     context: Context,
 ) -> None:
     """Push a cluster image to a registry: all architectures of an archive, else by default amd64. Its digest stays the same."""
-    _work(options, registries, output, context).push(image, target)
+    _work(options, context).push(image, target)
 
 
 def push_operator(
     registry: Annotated[str, typer.Argument(metavar="REGISTRY", help="HOST[:PORT][/PATH], below which both get a repository.")],
     options: ImageOptions,
-    registries: RegistryOptions,
-    output: OutputOptions,
     context: Context,
 ) -> None:
     """Push the operator's container image, by default for both architectures, and its Helm chart. Print the `helm install` command.
 
     The image is assembled from this installation of SealCluster, or taken from a bundle in --mirror.
     """
-    _work(options, registries, output, context).push_operator(registry)
+    _work(options, context).push_operator(registry)
 
 
 def check(
     options: ImageOptions,
-    registries: RegistryOptions,
-    output: OutputOptions,
     context: Context,
     images: Annotated[
         list[str] | None,
@@ -139,7 +132,7 @@ def check(
     ] = None,
 ) -> None:
     """Check that every source of the built-in images answers, by default for both architectures. Downloads no large file."""
-    _work(options, registries, output, context).check(images or [])
+    _work(options, context).check(images or [])
 
 
 group = typer.Typer(no_args_is_help=True, rich_markup_mode=None)

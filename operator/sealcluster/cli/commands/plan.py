@@ -5,12 +5,11 @@ from __future__ import annotations
 import typer
 
 from sealcluster.cli import errors
-from sealcluster.cli.context import Context, emit, show
+from sealcluster.cli.context import Context, present
 from sealcluster.cli.managers.choice import manager_and_request
 from sealcluster.cli.options import (
     ClusterArgument,
     ExitCodeOption,
-    Format,
     LoginOptions,
     ManagementOptions,
     ManifestFile,
@@ -36,10 +35,7 @@ def plan(
     """
     manager, request = manager_and_request(context, management, cluster, file, (login, registries))
     found = manager.plan(request, login, registries)
-    if output.format is Format.TEXT:
-        show(found.lines)
-    else:
-        emit(found.document, output.format)
+    present(output.format, found.lines, found.document)
     if found.blocked:
         raise typer.Exit(errors.BLOCKED)
     if exit_code and found.differs:

@@ -12,12 +12,12 @@ import typer
 
 from sealcluster.api import POWER_ANNOTATION, Host
 from sealcluster.cli import errors
-from sealcluster.cli.context import Context, emit, show
+from sealcluster.cli.context import Context, present
 from sealcluster.cli.hosts.targets import select_hosts
 from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.managers.base import Manager, Wish
 from sealcluster.cli.managers.choice import manager_of
-from sealcluster.cli.options import ClusterOption, Format, ManagementOptions, OutputOptions, WaitOptions
+from sealcluster.cli.options import ClusterOption, ManagementOptions, OutputOptions, WaitOptions
 from sealcluster.cli.output.columns import table
 from sealcluster.cli.session import desired_of
 from sealcluster.cli.state.settings import Settings
@@ -65,10 +65,8 @@ def status(
         lacking = next(host.name for host in selected if host.bmc is None)
         raise invalid_spec(f"reading the power of {lacking}: its entry in spec.hosts has no bmc", "add one; docs/dead-hosts.md shows how")
     readings = _read(context, manager, with_bmc)
-    if output.format is Format.TEXT:
-        show(table(("HOST", "BMC", "POWER", "PROBLEM"), [[each.host, each.bmc, each.power, each.problem] for each in readings]))
-    else:
-        emit({"hosts": [asdict(each) for each in readings]}, output.format)
+    lines = table(("HOST", "BMC", "POWER", "PROBLEM"), [[each.host, each.bmc, each.power, each.problem] for each in readings])
+    present(output.format, lines, {"hosts": [asdict(each) for each in readings]})
     if any(each.problem for each in readings):
         raise typer.Exit(errors.FAILED)
 

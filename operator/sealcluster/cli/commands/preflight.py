@@ -8,12 +8,11 @@ from typing import Annotated
 import typer
 
 from sealcluster.cli import errors
-from sealcluster.cli.context import Context, emit, show
+from sealcluster.cli.context import Context, present
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.managers.choice import manager_and_request
 from sealcluster.cli.options import (
     ClusterArgument,
-    Format,
     LoginOptions,
     ManagementOptions,
     ManifestFile,
@@ -49,9 +48,6 @@ def preflight(
         html.write_text(preflight_page.page(name, results, when), encoding="utf-8")
     if omitted:
         print_message(f"the operator's report has no room for {omitted} more results; failed checks come first")
-    if output.format is Format.TEXT:
-        show(preflight_table.lines(results))
-    else:
-        emit(preflight_table.document(name, results), output.format)
+    present(output.format, preflight_table.lines(results), preflight_table.document(name, results))
     if any(check.blocks for check in results):
         raise typer.Exit(errors.BLOCKED)

@@ -19,7 +19,7 @@ from sealcluster.cli.input.image_names import image_reference
 from sealcluster.cli.input.variables import overridden_variables
 from sealcluster.core.api_server_files import check_text
 from sealcluster.core.errors import TerminalError, invalid_spec
-from sealcluster.kube.secret_data import IDENTITY
+from sealcluster.core.identity import IDENTITY
 from sealcluster.readers import helm_differences, yaml_edit
 from sealcluster.render.kubeadm.value_types import unknown_fields
 

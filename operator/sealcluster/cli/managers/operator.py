@@ -16,7 +16,7 @@ from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.options import Format, WaitOptions
-from sealcluster.cli.output.progress import ProgressView
+from sealcluster.cli.output.progress import ProgressLines
 from sealcluster.cli.output.report_changes import awaited
 from sealcluster.cli.output.status_tree import StatusView
 from sealcluster.cli.session import acknowledge
@@ -147,7 +147,7 @@ class RemoteOperator:
         print_message(goes_on)
         return errors.BLOCKED
 
-    async def _follow(self, asked: Mapping[str, str], within: float | None, progress: ProgressView, goes_on: str) -> StatusView:
+    async def _follow(self, asked: Mapping[str, str], within: float | None, progress: ProgressLines, goes_on: str) -> StatusView:
         last = "the operator has not answered yet"
 
         def show(shown: StatusView) -> None:

@@ -15,7 +15,8 @@ from rich.text import Text
 
 from sealcluster.api import HostState, HostStatus, SealClusterStatus
 from sealcluster.cli.output.colors import STATES
-from sealcluster.cli.output.report_changes import Line, ReportChanges, StatusChanges, awaited, local_note, waiting_for
+from sealcluster.cli.output.progress import ProgressLines
+from sealcluster.cli.output.report_changes import Line, awaited, local_note, waiting_for
 from sealcluster.cli.output.status_tree import StatusView
 from sealcluster.engine import Report
 from sealcluster.status.builder import status_of
@@ -25,13 +26,20 @@ OTHER_LINES = 4
 """Lines of the terminal that show no host: phase, progress bar, summary of hidden hosts, cursor."""
 
 
-class LiveProgress:
+def make_progress(cluster: str, *, verbose: bool) -> ProgressLines:
+    """Returns a live view for a terminal, else lines. With -v, the log goes to the terminal and would destroy a live view."""
+    console = Console(stderr=True, highlight=False, soft_wrap=True)
+    if console.is_terminal and not console.is_dumb_terminal and not verbose:
+        return LiveProgress(cluster, Console(stderr=True, highlight=False))
+    return ProgressLines(console)
+
+
+class LiveProgress(ProgressLines):
     """Redraws the newest report in place, and prints important events above it."""
 
     def __init__(self, cluster: str, console: Console) -> None:
+        super().__init__(console)
         self._display = LiveDisplay(cluster)
-        self._changes, self._status_changes = ReportChanges(), StatusChanges()
-        self._console = console
         self._live = Live(self._display, console=console, refresh_per_second=FRAMES_PER_SECOND, transient=True)
 
     def __enter__(self) -> Self:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import time
 from contextlib import AbstractContextManager
 from types import TracebackType
-from typing import Protocol, Self
 
 from rich.console import Console
 
@@ -17,30 +16,7 @@ LONGEST_SILENCE = 30.0
 """Seconds after which a log says that the command still waits, and for what."""
 
 
-class ProgressView(AbstractContextManager["ProgressView", None], Protocol):
-    """Shows progress; a context manager around the work, which restores the terminal at its end."""
-
-    def update(self, report: Report) -> None:
-        """Shows the newest report of the engine."""
-
-    def follow(self, shown: StatusView, now: float) -> None:
-        """Shows the newest status of an operator."""
-
-    def print(self, text: str, style: str = "") -> None:
-        """Prints a line that stays."""
-
-
-def make_progress(cluster: str, *, verbose: bool) -> ProgressView:
-    """Returns a live view for a terminal, else lines. With -v, the log goes to the terminal and would destroy a live view."""
-    from sealcluster.cli.output.live_progress import LiveProgress  # noqa: PLC0415 - rich's tables are slow to load
-
-    console = Console(stderr=True, highlight=False, soft_wrap=True)
-    if console.is_terminal and not console.is_dumb_terminal and not verbose:
-        return LiveProgress(cluster, Console(stderr=True, highlight=False))
-    return ProgressLines(console)
-
-
-class ProgressLines:
+class ProgressLines(AbstractContextManager["ProgressLines", None]):
     """Prints one line per event, with the seconds since the start."""
 
     def __init__(self, console: Console) -> None:
@@ -48,10 +24,6 @@ class ProgressLines:
         self._started = time.monotonic()
         self._changes, self._status_changes = ReportChanges(), StatusChanges()
         self._spoke_at: float | None = None
-
-    def __enter__(self) -> Self:
-        """Prepares nothing."""
-        return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
         """Restores nothing."""

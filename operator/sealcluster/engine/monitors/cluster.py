@@ -91,13 +91,10 @@ class ClusterProbes:
         nodes_are_changing = len(ready) < len(facts.nodes) or now - self._nodes_changed_at < NODES_SETTLE
         if nodes_are_changing or self._undecided:
             self._requests.expire()
-        found = await self._requests.get(self._list_requests)
+        found = await self._requests.get(lambda: self._known.workload().serving_requests())
         if found is not UNKNOWN:
             self._undecided = found
         return self._undecided
-
-    async def _list_requests(self) -> tuple[ServingRequest, ...]:
-        return await self._known.workload().serving_requests()
 
     async def _drain_blockers(self, names: Sequence[str]) -> dict[str, tuple[str, ...]]:
         """Return what would block the planned drains, by host.

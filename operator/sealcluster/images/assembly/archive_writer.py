@@ -61,7 +61,7 @@ def write_archive(target: Path, images: Mapping[str, Mapping[str, StoredImage]],
     """
     texts, blobs = _content(images)
     size = sum(_member_size(len(data)) for data in texts.values()) + sum(_member_size(blob.size) for blob in blobs) + 2 * BLOCK
-    head = b"".join(header(name, PLAIN, len(data)) + data + _padding(len(data)) for name, data in texts.items())
+    head = b"".join((header(name, PLAIN, len(data)) + data).ljust(_member_size(len(data)), b"\0") for name, data in texts.items())
     if _begins_with(target, head, size):
         return
     offsets = itertools.accumulate((_member_size(blob.size) for blob in blobs), initial=len(head))
@@ -119,10 +119,6 @@ def _platforms(images: Mapping[str, StoredImage]) -> list[dict[str, object]]:
 
 def _index(entries: Sequence[Mapping[str, object]]) -> bytes:
     return canonical({"schemaVersion": 2, "mediaType": INDEX_TYPES[0], "manifests": entries})
-
-
-def _padding(size: int) -> bytes:
-    return bytes(-size % BLOCK)
 
 
 def _member_size(size: int) -> int:

@@ -17,7 +17,7 @@ import io
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from typing import BinaryIO, cast
 
 from sealcluster.core.images import ImageInfo, RegistryTree
@@ -28,7 +28,7 @@ from sealcluster.images.layers.decompress import Span
 from sealcluster.images.layers.parts import Content, PartWriter
 from sealcluster.images.layers.tar_writer import TarWriter
 from sealcluster.images.layers.tree import Directory, File
-from sealcluster.images.layers.unpack import Layer, unpack
+from sealcluster.images.layers.unpack import unpack
 from sealcluster.images.manifest import MANIFEST_TYPES, Descriptor, parse_config
 from sealcluster.images.store import records
 from sealcluster.images.store.content import ContentStore
@@ -40,6 +40,9 @@ LAYER_TYPE = "application/vnd.oci.image.layer.v1.tar"
 
 Files = Mapping[str, tuple[bytes | Path, int]]
 """Content and mode, by path."""
+
+Entry = tuple[str, bytes | Path | None, int]
+"""The path, content and mode of a file. A directory has no content."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,33 +115,35 @@ class _Nowhere:
         return len(data)
 
 
-def _write_layer(out: BinaryIO, files: Files) -> Descriptor:
-    tar = TarWriter(out)
-    directories = set(_directories(files))
-    for path in sorted([*directories, *files], key=lambda path: path.split("/")):
-        if path in directories:
-            tar.directory(path, EXECUTABLE)
+def write_entries(entries: Iterable[Entry], out: BinaryIO) -> Descriptor:
+    """Writes an uncompressed layer with the entries in their order, each after the directories above it."""
+    tar, directories = TarWriter(out), set()
+    for path, content, mode in entries:
+        for parent in reversed(PurePosixPath(path).parents[:-1]):
+            if parent not in directories:
+                directories.add(parent)
+                tar.directory(str(parent), EXECUTABLE)
+        if content is None:
+            tar.directory(path, mode)
             continue
-        content, mode = files[path]
         with io.BytesIO(content) if isinstance(content, bytes) else content.open("rb") as source:
             tar.file(path, mode, source, 0, source.seek(0, io.SEEK_END))
     digest = tar.close()
     return Descriptor(digest, tar.size)
 
 
-def _directories(paths: Iterable[str]) -> Iterable[str]:
-    for path in paths:
-        names = path.split("/")
-        yield from ("/".join(names[:end]) for end in range(1, len(names)))
+def _write_layer(out: BinaryIO, files: Files) -> Descriptor:
+    paths = sorted(files, key=lambda path: path.split("/"))
+    return write_entries(((path, *files[path]) for path in paths), out)
 
 
 def _write_parts(build: BuildContext, blueprint: Blueprint) -> tuple[Descriptor, Content]:
     build.make_room(sum(content.stat().st_size for content, _ in blueprint.files.values() if isinstance(content, Path)))
     files = build.store.write(lambda out: _write_layer(out, blueprint.files))
-    layers = [Layer(build.store.path(files.digest), 0, files.size)]
+    layers = [Span(build.store.path(files.digest), 0, files.size)]
     tree = unpack(layers, build.limits, blueprint.ref)
     numbers = {path: number for number, path in enumerate(dict.fromkeys(span.path for span in blueprint.programs.values()), start=1)}
-    layers += [Layer(path, 0, path.stat().st_size) for path in numbers]
+    layers += [Span(path, 0, path.stat().st_size) for path in numbers]
     for path, span in blueprint.programs.items():
         *names, last = path.split("/")
         directory = tree

@@ -12,7 +12,6 @@ from typing import BinaryIO, cast
 import zstandard
 
 from sealcluster.images.errors import DigestMismatch, ImageCorrupt, TooLarge
-from sealcluster.images.layers.unpack import Layer
 from sealcluster.images.limits import Limits
 
 CHUNK = 1 << 20
@@ -50,7 +49,7 @@ class _Source:
 
 def open_layer(
     span: Span, digest: str | None, diff_id: str, scratch: Path, limits: Limits, left: int, what: str, make_room: Callable[[int], None]
-) -> Layer:
+) -> Span:
     """Return the uncompressed layer. A layer that is not compressed stays where it is.
 
     `make_room` is called with the number of bytes before they are written to `scratch`.
@@ -66,7 +65,7 @@ def open_layer(
             chunks = _unzstd(source, what) if magic == _ZSTD else _gunzip(source, what)
             layer = _inflate(chunks, source, diff_id, scratch, limits, left, what, make_room)
         else:
-            layer = Layer(span.path, span.offset, span.size)
+            layer = span
         while source.read():
             pass  # the blob's digest includes data after the end of the compressed stream
     found = source.hash.hexdigest()
@@ -116,7 +115,7 @@ def _inflate(
     left: int,
     what: str,
     make_room: Callable[[int], None],
-) -> Layer:
+) -> Span:
     total = 0
     content = hashlib.sha256()
     with scratch.open("wb") as out:
@@ -131,4 +130,4 @@ def _inflate(
             out.write(chunk)
     if content.hexdigest() != diff_id:
         raise DigestMismatch(f"unpacking {what}: the tar has digest sha256:{content.hexdigest()}, the configuration says sha256:{diff_id}")
-    return Layer(scratch, 0, total)
+    return Span(scratch, 0, total)

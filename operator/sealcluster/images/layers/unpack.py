@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import posixpath
 from collections.abc import Sequence
-from dataclasses import dataclass
-from pathlib import Path
 
 from sealcluster.images.errors import TooLarge, UnsafeImage
+from sealcluster.images.layers.decompress import Span
 from sealcluster.images.layers.tar_reader import Entry, TarReader
 from sealcluster.images.layers.tree import Directory, File, Symlink, find, merge
 from sealcluster.images.limits import Limits
@@ -17,16 +16,7 @@ _OPAQUE = ".wh..wh..opq"
 _META = ".wh..wh."  # other names with this prefix are metadata of the old AUFS file system
 
 
-@dataclass(frozen=True, slots=True)
-class Layer:
-    """An uncompressed layer: `size` bytes at `offset` of a file."""
-
-    path: Path
-    offset: int
-    size: int
-
-
-def unpack(layers: Sequence[Layer], limits: Limits, what: str) -> Directory:
+def unpack(layers: Sequence[Span], limits: Limits, what: str) -> Directory:
     """Read the headers of all layers, lowest first, and return the merged tree. File data stay in the layer files."""
     root = Directory()
     left = limits.entries

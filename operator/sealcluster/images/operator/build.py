@@ -8,13 +8,14 @@ from __future__ import annotations
 import hashlib
 import json
 from collections.abc import Mapping, Sequence
+from functools import partial
 
 from sealcluster.api.built_in import OPERATOR
 from sealcluster.core.add_ons import SUPPORTED_KUBERNETES
 from sealcluster.core.builtin import BUILT_FROM, RECIPE, Input, built_from
 from sealcluster.core.images import ImageInfo
 from sealcluster.images.assembly import image_file
-from sealcluster.images.assembly.assemble import LAYER_TYPE, PLAIN, Blueprint, assemble, canonical, descriptor, oci_manifest
+from sealcluster.images.assembly.assemble import LAYER_TYPE, PLAIN, Blueprint, assemble, canonical, descriptor, oci_manifest, write_entries
 from sealcluster.images.assembly.build_context import BuildContext, together
 from sealcluster.images.assembly.containers import Container, find_containers, pull_containers, registry_tree
 from sealcluster.images.builtin.recipe import Recipe
@@ -51,7 +52,7 @@ async def build_operator(build: BuildContext, recipe: Recipe, ref: str, arch: st
     await together([pull_containers(build, [python], arch), *(_download(build, wheel) for wheel in wheels)])
     build.meter.report("assembling the operator's image")
     contents = (layers.system_entries(), layers.wheel_entries(build.store.path(w.sha256) for w in wheels), layers.own_entries(package))
-    added = [await build.run(layers.write_layer, build.store, entries) for entries in contents]
+    added = [await build.run(build.store.write, partial(write_entries, entries)) for entries in contents]
     name = RegistryReference(_NO_REGISTRY, REPOSITORY, _tag(version, package, recipe))
     container = await build.run(_container, build.store, name, python, added, version, arch)
 

@@ -6,19 +6,14 @@ The operator keeps its own in the content store (`controller/bytecode.py`).
 
 from __future__ import annotations
 
-import io
 import zipfile
 from collections.abc import Iterable, Iterator
 from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
-from typing import BinaryIO
 
-from sealcluster.images.assembly.assemble import EXECUTABLE, PLAIN
+from sealcluster.images.assembly.assemble import EXECUTABLE, PLAIN, Entry
 from sealcluster.images.errors import ImageCorrupt
-from sealcluster.images.layers.tar_writer import TarWriter
-from sealcluster.images.manifest import Descriptor
 from sealcluster.images.operator.package import Package
-from sealcluster.images.store.content import ContentStore
 
 PYTHON = "/usr/local/bin/python3.11"
 SITE = "usr/local/lib/python3.11/site-packages"
@@ -61,9 +56,6 @@ _KEPT = (
     "pygments/lexers/special.py",
 )
 
-Entry = tuple[str, bytes | None, int]
-"""The path, content and mode of a file. A directory has no content."""
-
 
 def system_entries() -> Iterator[Entry]:
     """Yield the operator's user and its home, and the whiteouts of what the operator does not need."""
@@ -93,26 +85,6 @@ def own_entries(package: Package) -> Iterator[Entry]:
         yield f"usr/local/bin/{name}", COMMAND, EXECUTABLE
     for path, data in sorted(package.files.items()):
         yield f"{SITE}/{path}", data, PLAIN
-
-
-def write_layer(store: ContentStore, entries: Iterable[Entry]) -> Descriptor:
-    """Write an uncompressed layer to the store. Blocking."""
-
-    def write(out: BinaryIO) -> Descriptor:
-        tar, directories = TarWriter(out), set()
-        for path, data, mode in entries:
-            for parent in reversed(PurePosixPath(path).parents[:-1]):
-                if parent not in directories:
-                    directories.add(parent)
-                    tar.directory(str(parent), EXECUTABLE)
-            if data is None:
-                tar.directory(path, mode)
-            else:
-                tar.file(path, mode, io.BytesIO(data), 0, len(data))
-        digest = tar.close()
-        return Descriptor(digest, tar.size)
-
-    return store.write(write)
 
 
 def _is_needed(name: str) -> bool:

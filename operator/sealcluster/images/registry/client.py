@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
-from collections.abc import AsyncIterator, Callable, Mapping
+from collections.abc import AsyncIterator, Mapping
 from concurrent.futures import Executor
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import TypeVar, TypeVarTuple
 
 import aiohttp
 import stamina
@@ -34,8 +33,6 @@ _MAX_DELAY = 60.0
 _TAGS_PER_PAGE = 1_000
 _MAX_TAGS = 100_000
 _MAX_TAG_PAGES = 1_000  # some registries send 100 tags per page
-T = TypeVar("T")
-Ts = TypeVarTuple("Ts")
 
 
 @dataclass(slots=True)
@@ -187,17 +184,17 @@ class RegistryClient:
 
     async def _download(self, download: _Download) -> None:
         partial = download.partial
-        while not await self._run(self._store.exists, partial.digest, partial.size):
+        while not await to_the_end(self._threads, self._store.exists, partial.digest, partial.size):
             try:
-                if not await self._run(partial.open):
+                if not await to_the_end(self._threads, partial.open):
                     await asyncio.sleep(_POLL_INTERVAL)  # another task or process is pulling it
                     continue
-                if await self._run(self._store.exists, partial.digest, partial.size):
+                if await to_the_end(self._threads, self._store.exists, partial.digest, partial.size):
                     continue  # another task or process has just finished it
                 download.on_bytes(partial.offset)
                 await self._pull(download)
             finally:
-                await self._run(partial.close)
+                await to_the_end(self._threads, partial.close)
             return
         download.on_bytes(partial.size or 0)
 
@@ -222,10 +219,10 @@ class RegistryClient:
                     await self._receive(response, download)
             if partial.size is not None and partial.offset < partial.size:
                 raise RegistryUnavailable(f"pulling {what}: {download.login.host} sent {partial.offset} of {partial.size} bytes")
-            await self._run(partial.finish, what)
+            await to_the_end(self._threads, partial.finish, what)
         except DigestMismatch:
             download.on_bytes(-partial.offset)
-            await self._run(partial.restart)
+            await to_the_end(self._threads, partial.restart)
             if not start:
                 raise
             # The first part may come from an earlier process and be corrupt. Only a download in one piece proves that the registry is wrong.
@@ -241,7 +238,7 @@ class RegistryClient:
         resumed = response.status == 206 and response.headers.get("Content-Range", "").startswith(f"bytes {partial.offset}-")
         if partial.offset and not resumed:
             download.on_bytes(-partial.offset)
-            await self._run(partial.restart)
+            await to_the_end(self._threads, partial.restart)
             if response.status != 200:
                 raise RegistryUnavailable(f"pulling {what}: the registry cannot resume downloads, starting over")
         left = self._bytes_left(response, download)
@@ -280,8 +277,5 @@ class RegistryClient:
     async def _write(self, download: _Download, chunks: list[bytes]) -> None:
         data = b"".join(chunks)
         chunks.clear()
-        await self._run(download.partial.write, data)
+        await to_the_end(self._threads, download.partial.write, data)
         download.on_bytes(len(data))
-
-    async def _run(self, function: Callable[[*Ts], T], *args: *Ts) -> T:
-        return await to_the_end(self._threads, function, *args)

@@ -50,7 +50,7 @@ async def refresh_configuration(context: Context, view: ClusterView, refresh: Re
         files=api_server_files(view) if config else (),
     )
     await context.executor.run(host.name, Job(REFRESH_JOB, identity, op, timeout=300), reason=Reason.RESTORE_FAILED)
-    await _record_done(context, view, refresh.parts)
+    await record_done(context, view, refresh.parts)
 
 
 def _intermediate_kubeadm_parts(view: ClusterView, host: HostView, version: str) -> tuple[str, ...]:
@@ -78,7 +78,7 @@ async def delete_former_nodes(context: Context, view: ClusterView) -> None:
     """Delete the Nodes that the snapshot has brought back."""
     for node in former_nodes(view):
         await context.executor.workload.delete_node(node.name, node.uid)
-    await _record_done(context, view, {Pending.NODES})
+    await record_done(context, view, {Pending.NODES})
 
 
 async def restart_host_pods(context: Context, view: ClusterView, host: HostView) -> None:
@@ -87,18 +87,13 @@ async def restart_host_pods(context: Context, view: ClusterView, host: HostView)
     await context.executor.run(host.name, job, reason=Reason.RESTORE_FAILED)
 
 
-async def record_present_addresses(context: Context, view: ClusterView) -> None:
-    """Record that no former address is left in the API."""
-    await _record_done(context, view, {Pending.ADDRESSES})
-
-
 async def encrypt_secrets(context: Context, view: ClusterView) -> None:
     """Write all Secrets again: the snapshot may have them under a key that was replaced since."""
     await context.executor.workload.encrypt_secrets()
-    await _record_done(context, view, {Pending.SECRETS})
+    await record_done(context, view, {Pending.SECRETS})
 
 
-async def _record_done(context: Context, view: ClusterView, parts: Collection[Pending]) -> None:
+async def record_done(context: Context, view: ClusterView, parts: Collection[Pending]) -> None:
     """Remove these parts from what the state record lists as pending after the restore."""
 
     def without(state: StateRecord) -> StateRecord:

@@ -33,15 +33,7 @@ async def configure(context: Context, view: ClusterView, host: HostView) -> None
         if error.exit_code not in (KUBELET_REFUSED, FILES_REFUSED):
             raise
         cause, remedy = _refusal_of_kubelet(host) if error.exit_code == KUBELET_REFUSED else _refusal_of_control_plane(view, host)
-        raise TerminalError(
-            f"{cause}: {error.message}",
-            reason=Reason.SETTINGS_FAILED,
-            host=host.name,
-            step=SETTINGS_JOB,
-            exit_code=error.exit_code,
-            output=error.output,
-            remedy=remedy,
-        ) from error
+        raise error.for_good(f"{cause}: {error.message}", Reason.SETTINGS_FAILED, remedy) from error
 
 
 def _refusal_of_control_plane(view: ClusterView, host: HostView) -> tuple[str, str]:

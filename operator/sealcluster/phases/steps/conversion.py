@@ -6,7 +6,7 @@ with a built-in image.
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import RETRY, worded
-from sealcluster.core.errors import JobFailed, TerminalError, TransientError
+from sealcluster.core.errors import JobFailed, TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job
 from sealcluster.core.view import ClusterView
@@ -43,12 +43,5 @@ async def convert(context: Context, host: HostView, job: Job) -> None:
     try:
         await context.executor.run(host.name, job, reason=Reason.SCRIPT_FAILED)
     except JobFailed as error:
-        raise TerminalError(
-            error.message,
-            reason=error.reason,
-            host=host.name,
-            step=error.step,
-            exit_code=error.exit_code,
-            output=error.output,
-            remedy=worded("the host has gone back to its former installation; remove the cause, then {}", RETRY),
-        ) from error
+        remedy = worded("the host has gone back to its former installation; remove the cause, then {}", RETRY)
+        raise error.for_good(error.message, error.reason, remedy) from error

@@ -16,6 +16,7 @@ from typing import Any
 from sealcluster.api import Network
 from sealcluster.api.network import by_family
 from sealcluster.api.scalars import is_ipv4, is_ipv4_network
+from sealcluster.core.objects import field_at
 from sealcluster.render.clusterfile import generated
 from sealcluster.render.kubeadm.components import check_kube_proxy, check_kubelet
 from sealcluster.render.kubeadm.convert import read_documents
@@ -117,12 +118,12 @@ class _Splitter:
                 own[key] = generated.changed_settings(own[key], defaults)
         if has_go_names(typed.cluster):
             for path in (("apiServer",), ("controllerManager",), ("scheduler",), ("etcd", "local")):
-                _drop_generated_flags_and_volumes(_section(own["cluster"], *path))
+                _drop_generated_flags_and_volumes(section(own["cluster"], *path))
         for key, document in (("init", typed.init), ("join", typed.join)):
             if has_go_names(document):
-                timeouts = _section(own[key], "timeouts")
+                timeouts = section(own[key], "timeouts")
                 own[key]["timeouts"] = dict(pair for pair in timeouts.items() if pair not in generated.TIMEOUTS.items())
-                _section(own[key], "nodeRegistration").pop("imagePullSerial", None)
+                section(own[key], "nodeRegistration").pop("imagePullSerial", None)
         for key in [key for key in own if own[key] != before[key]]:
             _drop_empty_sections(own[key])
             self.note(
@@ -132,7 +133,7 @@ class _Splitter:
 
     def cluster(self, document: Document) -> None:
         where = f"{self.around.source}.cluster"
-        if _section(document, "etcd").pop("external", None):
+        if section(document, "etcd").pop("external", None):
             raise FieldError(f"{where}.etcd.external", "external etcd is not supported")
         version = str(document.pop("kubernetesVersion", None) or "")
         if version and version.removeprefix("v") != self.around.version.removeprefix("v"):
@@ -151,7 +152,7 @@ class _Splitter:
         if endpoint := document.pop("controlPlaneEndpoint", None):
             self._endpoint(str(endpoint), document)
         for component in ("apiServer", "controllerManager", "scheduler"):
-            _drop_flags(_section(document, component), "extraArgs", lambda *flag: flag == _NO_GATES)
+            _drop_flags(section(document, component), "extraArgs", lambda *flag: flag == _NO_GATES)
 
     def _endpoint(self, endpoint: str, document: Document) -> None:
         match = _ENDPOINT.fullmatch(endpoint)
@@ -164,7 +165,7 @@ class _Splitter:
         if not is_ipv4(host):
             self.sections.endpoint.update({"domain": host, **({"port": int(port)} if port else {})})
             return
-        api_server = document["apiServer"] = _section(document, "apiServer")
+        api_server = document["apiServer"] = section(document, "apiServer")
         api_server["certSANs"] = generated.distinct([*(api_server.get("certSANs") or ()), host])
         self.note(
             f"ClusterConfiguration.controlPlaneEndpoint only gets {host} into the certificates, because each worker "
@@ -195,13 +196,13 @@ class _Splitter:
             self.note("JoinConfiguration.discovery is dropped: tokens and keys are created for each join")
         if timeout not in (None, "5m0s", "5m"):  # kubeadm's default, which sealos writes explicitly
             document.pop("apiVersion", None)  # v1beta3 has it only below `discovery`, which spec.kubeadm refuses
-            document["timeouts"] = {"discovery": timeout, **_section(document, "timeouts")}
+            document["timeouts"] = {"discovery": timeout, **section(document, "timeouts")}
         document.pop("caCertPath", None)
         self._registration(document)
 
     def _registration(self, document: Document) -> None:
         """Drop the settings that SealCluster derives from each host."""
-        registration = _section(document, "nodeRegistration")
+        registration = section(document, "nodeRegistration")
         before = copy.deepcopy(registration)
         if registration.pop("name", None):
             self.note("nodeRegistration.name is dropped: each Node has the name of its entry in spec.hosts")
@@ -213,7 +214,7 @@ class _Splitter:
         for name, value in _drop_flags(registration, "kubeletExtraArgs", lambda name, _: name in _HOST_FLAGS):
             if value not in self.around.addresses:
                 self.note(f"the kubelet's flag {name} is dropped: SealCluster sets it for each host")
-        _drop_flags(registration, "kubeletExtraArgs", self._is_wrong_driver_flag)
+        _drop_flags(registration, "kubeletExtraArgs", lambda name, value: name == "cgroup-driver" and self._wrong_driver(value))
         if registration != before and not any(value is not None for value in registration.values()):
             del document["nodeRegistration"]
 
@@ -229,9 +230,6 @@ class _Splitter:
         for name, value in _UNHARDENED.items():
             if document.get(name) == value:
                 self.note(f"KubeletConfiguration.{name} turns off a hardened default: remove it unless you need that")
-
-    def _is_wrong_driver_flag(self, name: str, value: str) -> bool:
-        return name == "cgroup-driver" and self._wrong_driver(value)
 
     def _wrong_driver(self, driver: object) -> bool:
         if driver != "cgroupfs" or self.around.runtime_uses_cgroupfs:
@@ -258,12 +256,10 @@ class _Splitter:
             self.note(f"{origin} is dropped: it differs from networking.{name}, which decides")
 
 
-def _section(document: Document, *path: str) -> Document:
+def section(document: Mapping[str, Any], *path: str) -> Document:
     """Return the map at this path; a new, empty one if there is none."""
-    for name in path:
-        found = document.get(name)
-        document = found if isinstance(found, dict) else {}
-    return document
+    found = field_at(document, *path)
+    return found if isinstance(found, dict) else {}
 
 
 def _flags(component: Document, name: str) -> list[tuple[str, str]]:

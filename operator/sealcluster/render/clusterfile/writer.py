@@ -63,8 +63,6 @@ class ClusterfileInputs:
     user: str = "root"
     port: int = 22
     env: Mapping[str, str] = field(default_factory=dict)
-    args: tuple[str, ...] = ()
-    """Replaces the CMD of the first image."""
     configs: tuple[ClusterfileConfig, ...] = ()
     documents: tuple[Mapping[str, Any], ...] = ()
     """`init_documents` of the first control-plane host, and `join_template`."""
@@ -91,8 +89,6 @@ def _cluster(inputs: ClusterfileInputs) -> dict[str, Any]:
     }
     if inputs.env:
         spec["env"] = _pairs(inputs.env)
-    if inputs.args:
-        spec["command"] = list(inputs.args)
     metadata: dict[str, Any] = {"name": inputs.name}
     if inputs.created:
         metadata["creationTimestamp"] = inputs.created

@@ -132,7 +132,7 @@ def _enforce_taints(registration: dict[str, Any], cluster: ClusterInputs, node: 
         elif node.taints:
             registration["taints"] = _control_plane_taints(cluster.minor) if control_plane else []
     if node.taints:
-        own = [{"key": t.key, "effect": t.effect, **({"value": t.value} if t.value else {})} for t in node.taints]
+        own = [{"key": t.key, "effect": str(t.effect), **({"value": t.value} if t.value else {})} for t in node.taints]
         replaced = {(taint["key"], taint["effect"]) for taint in own}
         registration["taints"] = [t for t in registration["taints"] if (t.get("key"), t.get("effect")) not in replaced] + own
 

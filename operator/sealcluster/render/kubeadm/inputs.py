@@ -10,6 +10,7 @@ from typing import Any, Literal
 
 from sealcluster.api.api_server import AUDIT_POLICY
 from sealcluster.api.conditions import Reason
+from sealcluster.api.hosts import Taint
 from sealcluster.core.errors import TerminalError
 
 ProxyMode = Literal["ipvs", "nftables", "iptables"]
@@ -75,15 +76,6 @@ class KubeadmDocuments:
         """Return pairs of key (below spec.kubeadm) and document, in a fixed order."""
         documents = (self.cluster, self.init, self.join, self.kubelet, self.kube_proxy)
         return tuple(zip(KEYS_BY_KIND.values(), documents, strict=True))
-
-
-@dataclass(frozen=True, slots=True)
-class Taint:
-    """A taint of a Node."""
-
-    key: str
-    effect: str
-    value: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -154,6 +154,4 @@ def _awaited_hosts(view: ClusterView, joining: list[HostView]) -> list[HostView]
 
 def _seconds_since(view: ClusterView, host: HostView, step: str) -> float:
     """Return the seconds since a step was done, by the host's own clock; infinity if it was not done."""
-    if host.facts is None or not host.done(step):
-        return math.inf
-    return view.clock_of(host) - host.facts.journal[step].time
+    return view.seconds_since(host, step) if host.done(step) else math.inf

@@ -19,7 +19,8 @@ from sealcluster.core.ops import Job, PrepareConversion
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
-from sealcluster.render.foreign_cluster import section, stored
+from sealcluster.render.clusterfile.kubeadm import section
+from sealcluster.render.foreign_cluster import stored
 from sealcluster.rules import waits
 from sealcluster.rules.adoption.differences import Target
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster, report_line
@@ -80,9 +81,7 @@ def hosts_to_compare(view: ClusterView) -> list[HostView]:
 
 def rewritten_by_kubeadm(host: HostView) -> bool:
     """Return True once an update has begun to replace the static pods or the kubelet's configuration of a host."""
-    if host.facts is None:
-        return False
-    return any(step in host.facts.journal for step in (ETCD_PATCH_JOB, UPGRADE_JOB, SETTINGS_JOB))
+    return any(host.last_run(step) for step in (ETCD_PATCH_JOB, UPGRADE_JOB, SETTINGS_JOB))
 
 
 def without_rewritten_parts(view: ClusterView, host: HostView, inspection: HostInspection) -> HostInspection:

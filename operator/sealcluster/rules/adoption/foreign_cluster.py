@@ -19,7 +19,9 @@ from sealcluster.core.key_files import OWN_FILES
 from sealcluster.core.objects import short_list
 from sealcluster.core.paths import API_SERVER_MANIFEST
 from sealcluster.core.renewal import SHARE
-from sealcluster.render.foreign_cluster import FORMER_REPOSITORY, StaticPod, section, settings, stored
+from sealcluster.pki.leaf_certificates import SERVICE_NAMES
+from sealcluster.render.clusterfile.kubeadm import section
+from sealcluster.render.foreign_cluster import FORMER_REPOSITORY, StaticPod, settings, stored
 from sealcluster.render.kubeadm.inputs import OLDEST_MINOR, ClusterInputs, FieldError, KubeadmDocuments
 from sealcluster.rules.adoption.differences import Difference, Outcome, Target, differences
 from sealcluster.rules.preflight.report_line import CLUSTER, ERROR, HOST, WARNING, Check
@@ -285,12 +287,7 @@ class ForeignCluster:
             service_address = str(ipaddress.IPv4Network(str(network.get("serviceSubnet"))).network_address + 1)
         except ValueError as error:
             raise FieldError("the stored configuration (cluster).networking.serviceSubnet", str(error)) from None
-        service_names = (
-            "kubernetes",
-            "kubernetes.default",
-            "kubernetes.default.svc",
-            f"kubernetes.default.svc.{network.get('dnsDomain')}",
-        )
+        service_names = (*SERVICE_NAMES, f"kubernetes.default.svc.{network.get('dnsDomain')}")
         addresses = [node.address for node in self.first.nodes if node.name == name]
         addresses += StaticPod.read(inspection.manifests, "kube-apiserver").flags.get("advertise-address", ())
         return set(inspection.api_names) - {*service_names, service_address, name, *addresses}

@@ -83,9 +83,7 @@ def members(view: ClusterView) -> list[HostView]:
 
 def entry_of(view: ClusterView, host: HostView, step: str) -> JournalEntry | None:
     """Return the host's journal entry for this step of the latest restore, if it has one."""
-    if host.facts is None:
-        return None
-    entry = host.facts.journal.get(step)
+    entry = host.last_run(step)
     if entry is None or entry.digest != restore_digest(view, view.state.restore.request):
         return None
     return entry

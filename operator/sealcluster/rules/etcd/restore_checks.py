@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Sequence
+from functools import partial
 from typing import NamedTuple
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, RESTORE_ANNOTATION
@@ -18,6 +19,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.commands import offer, restore_command
+from sealcluster.rules.disruption import first_obstacle
 from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.etcd.health import members_without_host
 from sealcluster.rules.etcd.restore import (
@@ -60,11 +62,7 @@ def obstacle(view: ClusterView, request: str) -> Obstacle | None:
         _snapshot_is_readable,
         _version_can_return,
     )
-    for check in checks:
-        found = check(view, request)
-        if found is not None:
-            return found
-    return None
+    return first_obstacle((partial(check, view) for check in checks), request)
 
 
 def _operator_is_outside(view: ClusterView, request: str) -> Obstacle | None:
@@ -202,9 +200,7 @@ def _is_restarting(view: ClusterView, host: HostView) -> bool:
     """Return whether the host is being updated, or was so recently that its API server may still be starting."""
     if any(action.host == host.name and action.disruptive for action in view.running.values()):
         return True
-    if host.facts is None or not host.done(INIT_SCRIPT):
-        return False
-    return 0 <= view.clock_of(host) - host.facts.journal[INIT_SCRIPT].time < RESTART_SECONDS
+    return host.done(INIT_SCRIPT) and 0 <= view.seconds_since(host, INIT_SCRIPT) < RESTART_SECONDS
 
 
 # --- problems that only a person can solve ----------------------------------------------------------------------------

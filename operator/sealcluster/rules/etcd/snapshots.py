@@ -175,7 +175,7 @@ def may_roll_back(view: ClusterView) -> Answer:
 
 def spared_until(view: ClusterView, host: HostView) -> int:
     """Return the time on the host's clock until which its spared snapshots stay; 0 while an update is unfinished."""
-    upgrade = host.facts.journal.get(UPGRADE_JOB) if host.facts is not None else None
+    upgrade = host.last_run(UPGRADE_JOB)
     if upgrade is None or view.updates.outdated or view.updates.ahead:
         return 0
     return int(upgrade.time + ROLLBACK_PERIOD)
@@ -183,9 +183,7 @@ def spared_until(view: ClusterView, host: HostView) -> int:
 
 def _seconds_since_join(view: ClusterView, host: HostView) -> float:
     """Return the seconds since the host joined, by its own clock."""
-    if host.facts is None:
-        return 0.0
-    join = host.facts.journal.get(JOIN_JOB) or host.facts.journal.get(INIT_JOB)
+    join = host.last_run(JOIN_JOB) or host.last_run(INIT_JOB)
     if join is None:
         return 0.0
     age = view.clock_of(host) - join.time
@@ -248,5 +246,4 @@ def update_awaiting_snapshot(view: ClusterView, host: HostView) -> str | None:
     if not has_snapshot:
         return update
     # An update may wait for days, for example for its window.
-    age = view.clock_of(host) - host.facts.journal[BEFORE_UPDATE_JOB].time
-    return None if age < DAY else update
+    return None if view.seconds_since(host, BEFORE_UPDATE_JOB) < DAY else update

@@ -204,8 +204,7 @@ def step_after_freeing(outage: Outage) -> Step:
 
 
 def _is_seen_running(view: ClusterView, host: HostView) -> bool:
-    node = view.node(host)
-    return host.facts is not None or (node is not None and node.ready)
+    return host.facts is not None or view.has_ready_node(host)
 
 
 def has_returned(view: ClusterView, host: HostView, outage: Outage) -> bool:

@@ -62,14 +62,8 @@ def checks_of(view: ClusterView, host: HostView) -> list[Check]:
     return results
 
 
-def blockers(checks: Iterable[Check], host: str) -> tuple[Check, ...]:
-    """Return the failed checks that exclude this host: its own, and those of the whole cluster."""
-    failed = (check for check in checks if check.blocks)
-    return tuple(check for check in failed if check.scope == CLUSTER or check.host == host)
-
-
 def excluded(checks: Iterable[Check], hosts: Iterable[str]) -> frozenset[str]:
-    """Return those of the hosts that a failed check excludes. Unlike `blockers`, it is fast for thousands of hosts."""
+    """Return those of the hosts that a failed check excludes: their own, or one of the whole cluster."""
     failed = [check for check in checks if check.blocks]
     if any(check.scope == CLUSTER for check in failed):
         return frozenset(hosts)

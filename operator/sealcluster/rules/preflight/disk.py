@@ -7,12 +7,12 @@ from typing import Any
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import KUBEADM_KUBELET, worded
+from sealcluster.api.scalars import QUANTITY_UNITS
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.components import KUBELET_DEFAULTS
-from sealcluster.render.kubeadm.documents import parse_documents
-from sealcluster.rules.kubeadm_inputs import KUBEADM_FILE
+from sealcluster.rules.kubeadm_inputs import KUBEADM_FILE, parse_once
 from sealcluster.rules.kubelet_settings import effective_setting
 from sealcluster.rules.preflight.report_line import Check
 
@@ -24,8 +24,7 @@ DATA = "/var/lib"
 
 _SIGNALS = {"nodefs.available": "/var/lib/kubelet", "imagefs.available": "/var/lib/containerd"}
 """The directory whose file system each eviction signal measures."""
-_UNITS = {"": 1, "k": 10**3, "M": 10**6, "G": 10**9, "T": 10**12, "Ki": 1 << 10, "Mi": 1 << 20, "Gi": 1 << 30, "Ti": 1 << 40}
-_THRESHOLD = re.compile(rf"([0-9]{{1,15}}(?:\.[0-9]{{1,9}})?)(%|{'|'.join(_UNITS)})")
+_THRESHOLD = re.compile(rf"([0-9]{{1,15}}(?:\.[0-9]{{1,9}})?)(%|{'|'.join(QUANTITY_UNITS)})")
 
 
 def check_disks(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
@@ -77,20 +76,14 @@ def threshold_mib(threshold: str, total: int) -> int:
     number, unit = found.groups()
     if unit == "%":
         return int(total * float(number) / 100)
-    return int(float(number) * _UNITS[unit]) >> 20
+    return int(float(number) * QUANTITY_UNITS[unit]) >> 20
 
 
 def kubelet_settings_of_image(view: ClusterView) -> dict[str, Any]:
     """Return the kubelet's settings in the root file system image. There are none while the image is unknown."""
     if view.rootfs is None:
         return {}
-    return _parse_kubelet_settings(view.rootfs.small_files.get(KUBEADM_FILE, ""))
-
-
-@lru_cache(16)
-def _parse_kubelet_settings(documents: str) -> dict[str, Any]:
-    """Return the kubelet's settings in kubeadm's documents. It is cached, because they are the same for all hosts."""
-    return dict(parse_documents(documents, KUBEADM_FILE).kubelet)
+    return dict(parse_once(view.rootfs.small_files.get(KUBEADM_FILE, ""), KUBEADM_FILE).kubelet)
 
 
 def _installation_mib(view: ClusterView, host: HostView) -> int:

@@ -13,6 +13,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_SCRIPT
 from sealcluster.core.needs import SERVICE_ROUTE
 from sealcluster.core.view import ClusterView
+from sealcluster.pki.leaf_certificates import service_address
 from sealcluster.rules.firewall import opening
 from sealcluster.rules.kubelet_settings import effective_setting
 from sealcluster.rules.preflight.report_line import ERROR, WARNING, Check
@@ -284,14 +285,8 @@ def _check_ipvs_for(program: str, host: HostView, facts: HostFacts, *, field: st
 
 def _proxies_use_ipvs(view: ClusterView) -> bool:
     """Return True if kube-proxy runs in IPVS mode. Only then do hosts have the address of the Service `kubernetes`."""
-    address = _first_address(str(view.spec.network.service_subnet))
+    address = service_address(str(view.spec.network.service_subnet))
     return any(h.facts is not None and address in h.facts.addresses for h in view.serving_control_plane)
-
-
-@lru_cache(16)
-def _first_address(subnet: str) -> str:
-    """Return the first usable address of the subnet."""
-    return str(ipaddress.ip_network(subnet)[1])
 
 
 def _first_overlap(networks: Iterable[str], subnet: str) -> str | None:

@@ -5,6 +5,7 @@ kubeadm upgrades a host with the settings that the cluster has, and those of the
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import chain
 from typing import Any
 
 from sealcluster.api.conditions import Reason
@@ -98,12 +99,6 @@ def _by_program(settings: Sequence[Setting]) -> list[Question]:
     return [tuple(group) for group in groups.values()]
 
 
-def _settings_to_check(view: ClusterView) -> Iterator[Setting]:
-    """Yield the settings of all questions."""
-    for question in questions(view):
-        yield from question
-
-
 def stored_settings(view: ClusterView, documents: Mapping[str, Any]) -> tuple[Setting, ...]:
     """Return the settings in the cluster's stored documents, without those that the next version gets anyway."""
     inputs = replace(cluster_inputs(view), user_documents=KubeadmDocuments())
@@ -142,7 +137,7 @@ def eligible_hosts(view: ClusterView) -> list[HostView]:
 
 def summary(view: ClusterView) -> str:
     """Return a text for people that names the first few flags and feature gates to check."""
-    all_names = (setting.name if setting.is_gate else f"--{setting.name}" for setting in _settings_to_check(view))
+    all_names = (setting.name if setting.is_gate else f"--{setting.name}" for setting in chain(*questions(view)))
     names = list(dict.fromkeys(all_names))
     return f"the cluster has {short_list(names)}"
 
@@ -155,7 +150,7 @@ def refused_flags(view: ClusterView, phase: str) -> Iterator[Problem]:
     answers = result(view)
     if answers is None or not answers.refused:
         return
-    refused = [setting for setting in _settings_to_check(view) if setting.key in answers.refused]
+    refused = [setting for setting in chain(*questions(view)) if setting.key in answers.refused]
     of_hosts = (gate for host in view.desired for gate in _own_gates(applied_own_settings(host)))
     in_use = (*_running_settings(view), *(view.cluster.stored_settings or ()), *of_hosts)
     wanted = _wanted_settings(view)

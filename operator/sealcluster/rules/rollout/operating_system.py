@@ -66,11 +66,8 @@ def reason_to_await_reboot(view: ClusterView, host: HostView) -> Wait | None:
 
 def task_text(view: ClusterView) -> str | None:
     """Return the script of the task, or None if there is no task or its ConfigMap was not read yet."""
-    task = view.spec.rollout.task
-    if task is None or task.config_map_key_ref is None:
-        return None
-    reference = task.config_map_key_ref
-    return view.config_texts.get(("ConfigMap", str(reference.name), str(reference.key)))
+    places = view.spec.task_places()
+    return view.config_texts.get(places[0]) if places else None
 
 
 def task_due(view: ClusterView, host: HostView) -> bool:
@@ -100,8 +97,7 @@ def rebooting(view: ClusterView, host: HostView) -> bool:
     """Return True from the order to reboot until the host has gone down."""
     if host.facts is None or not host.done(REBOOT_JOB, _reboot_digest(host)):
         return False
-    seconds_since_order = view.clock_of(host) - host.facts.journal[REBOOT_JOB].time
-    return 0 <= seconds_since_order < SHUTDOWN_SECONDS
+    return 0 <= view.seconds_since(host, REBOOT_JOB) < SHUTDOWN_SECONDS
 
 
 def _has_rebooted(host: HostView) -> bool:

@@ -36,7 +36,7 @@ def has_refused_predecessor(view: ClusterView, host: HostView) -> bool:
 
 def has_tried_settings(view: ClusterView, host: HostView) -> bool:
     """Return True if the host's latest job of settings was for those that the spec gives it now."""
-    entry = host.facts.journal.get(SETTINGS_JOB) if host.facts is not None else None
+    entry = host.last_run(SETTINGS_JOB)
     return entry is not None and entry.digest == view.updates.settings_of(host)
 
 

@@ -103,7 +103,7 @@ class UpdateQueue:
     def choose(self) -> Iterator[tuple[HostView, Wait | None]]:
         """Yield each waiting host in order, with what it waits for, or with None if its update begins."""
         checks = (
-            self._wait_for_cluster,
+            lambda _host: self._common_wait,
             self._wait_for_other_nodes,
             partial(reason_not_to_update, self._view),
             self._wait_for_end_of_maintenance,
@@ -126,8 +126,6 @@ class UpdateQueue:
             yield host, waiting_for
 
     # --- the checks, in their order: each returns what the host waits for, or None ------------------------------------
-    def _wait_for_cluster(self, _host: HostView) -> Wait | None:
-        return self._common_wait
 
     def _wait_for_other_nodes(self, host: HostView) -> Wait | None:
         """Return the wait for another host that is not healthy."""
@@ -323,7 +321,7 @@ def reason_not_to_update(view: ClusterView, host: HostView) -> Wait | None:
         return None
     checks = (
         _wait_for_hosts_file,
-        _wait_for_disruption_gate,
+        lambda view, host: reason_not_to_disrupt(view, host, Stops.ETCD, begins=True),
         _wait_for_new_authorities,
         _wait_for_snapshots,
         waiting_for_member_patch,
@@ -336,11 +334,6 @@ def _wait_for_hosts_file(view: ClusterView, host: HostView) -> Wait | None:
     if host.leaving and not hosts_file_written(view, host):
         return waits.ITS_HOSTS_FILE
     return None
-
-
-def _wait_for_disruption_gate(view: ClusterView, host: HostView) -> Wait | None:
-    """Return what must happen before an update may stop the host's etcd."""
-    return reason_not_to_disrupt(view, host, Stops.ETCD, begins=True)
 
 
 def _wait_for_new_authorities(view: ClusterView, host: HostView) -> Wait | None:

@@ -8,7 +8,7 @@ from sealcluster.core.facts import Disk, Owner
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
 from sealcluster.phases.preflight import Preflight
-from sealcluster.rules.preflight.checks import CLUSTER, blockers, excluded, preflight
+from sealcluster.rules.preflight.checks import CLUSTER, excluded, preflight
 from sealcluster.rules.preflight.network import closed_ports
 from unit.core.views import CLUSTER_ID, facts, host, journal, running_view, spec, view
 
@@ -62,7 +62,7 @@ def test_a_busy_port_names_its_holder():
 def test_an_unfit_host_blocks_only_itself(worker, reason):
     checks = preflight(cluster(**worker))
     assert reasons(checks) == {reason}
-    assert blockers(checks, "m1") == ()
+    assert not excluded(checks, ["m1"])
     failed = next(c for c in checks if c.blocks)
     assert failed.remedy
 
@@ -78,14 +78,14 @@ def test_a_duplicate_identity_blocks_all_hosts(same, reason):
     failed = [c for c in checks if c.blocks]
     assert [(c.reason, c.scope) for c in failed] == [(reason, CLUSTER)]
     assert "m1, w1" in failed[0].message
-    assert blockers(checks, "m1")
-    assert blockers(checks, "w1")
+    assert excluded(checks, ["m1"])
+    assert excluded(checks, ["w1"])
 
 
-@pytest.mark.parametrize("worker", [{}, {"arch": "riscv64"}, {"hostname": "m1"}])
-def test_excluded_hosts_are_those_with_blockers(worker):
+@pytest.mark.parametrize(("worker", "hosts"), [({}, set()), ({"arch": "riscv64"}, {"w1"}), ({"hostname": "m1"}, {"m1", "w1"})])
+def test_excluded_hosts_are_those_with_blockers(worker, hosts):
     checks = preflight(cluster(**worker))
-    assert excluded(checks, ["m1", "w1"]) == {name for name in ("m1", "w1") if blockers(checks, name)}
+    assert excluded(checks, ["m1", "w1"]) == hosts
 
 
 @pytest.mark.parametrize(
