@@ -123,6 +123,9 @@ def _obstacle(view: ClusterView, host: HostView, *, needs_images: bool) -> str:
     """Return why the host might not come back from this step; empty if nothing speaks against it."""
     if host.treatment.running:
         return "its etcd member is being replaced"
+    disk = host.facts.disks.get("/var/lib") if host.facts else None
+    if disk is not None and not disk.free:
+        return "the disk of /var/lib is full, so the pods that still run could not start again; free some space"
     if not view.cluster.reachable and not host.is_control_plane:
         return "its pods could not start again while no API server answers"
     if view.inside and reason_to_keep_quorum(view, host):

@@ -120,6 +120,20 @@ def test_a_pdb_keeps_a_host_whose_pods_still_serve_from_its_reboot():
     simulate(cluster(*HOSTS, **REBUILDING), scenario)
 
 
+def test_a_host_with_a_full_disk_is_not_interrupted():
+    async def scenario(sim):
+        await sim.settled()
+        sicken(sim, "damaged-database", "w1")
+        await sim.until(lambda report: report.view.hosts["w1"].done("repair-restart"), 600)
+        sim.machine("w1").files.full = True
+        assert "it gets no reboot, because the disk of /var/lib is full" in await stalled(sim)
+        assert repairs(sim) == {"w1": ["restart"]}
+        sim.machine("w1").files.full = False
+        await sim.settled(1200)
+
+    simulate(cluster(*HOSTS, **REBUILDING), scenario)
+
+
 def test_a_request_does_not_cost_etcd_its_quorum():
     async def scenario(sim):
         await sim.settled()
