@@ -10,7 +10,7 @@ def firmware(lab, fault):
     booted, end = [], threading.Event()
 
     def run():
-        while not end.wait(0.5):
+        while not end.wait(2):  # each look starts a runc for each machine
             for name, machine in lab.machines.items():
                 if machine.status == "stopped":
                     fault.power_on(lab, machine)
