@@ -60,6 +60,11 @@ class SshHost(Transfers):
         return self._connection.bastion_keys
 
     @property
+    def commands(self) -> int:
+        """Number of SSH commands sent to this host so far."""
+        return self._connection.commands
+
+    @property
     def parallel_sends(self) -> int:
         """Number of parts that should travel side by side."""
         return FAR_UPLOADS if self._connection.spares.distant else NEAR_UPLOADS

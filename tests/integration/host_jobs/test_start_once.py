@@ -20,7 +20,7 @@ async def test_a_job_runs_and_its_words_come_back(limit, m1):
 async def test_a_short_job_takes_one_command(m1):
     port = m1.port()
     await port.run(job(m1.shell("true")), 1, OURS)
-    assert port._connection.commands == 1
+    assert port.commands == 1
 
 
 async def test_the_journal_says_what_happened(m1):

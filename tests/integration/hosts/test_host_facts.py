@@ -65,7 +65,7 @@ async def test_the_facts_of_a_bare_machine_have_its_identity_and_resources(m1):
     assert (facts.owner, facts.fence, facts.journal, facts.jobs, facts.parts) == (None, 0, {}, {}, frozenset())
     assert (facts.hosts_block, facts.etcd, facts.leftovers) == (None, None, ())
     assert abs(facts.skew) < 0.5
-    assert port._connection.commands == 1
+    assert port.commands == 1
 
 
 @pytest.mark.parametrize(
