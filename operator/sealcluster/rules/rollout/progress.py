@@ -6,7 +6,7 @@ host is `ahead` if it runs a newer Kubernetes than the spec asks for.
 """
 
 from sealcluster.core.host_view import HostView
-from sealcluster.core.journal_steps import INIT_SCRIPT, SETTINGS_JOB, UPDATE_JOB
+from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB, SETTINGS_JOB, UPDATE_JOB, UPGRADE_JOB
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import cordoned
 from sealcluster.rules.etcd.quota import quota_too_low
@@ -115,7 +115,10 @@ def earlier_update_failed(view: ClusterView, host: HostView) -> bool:
     if UPDATE_JOB in journal:
         # An update counts as ended once the images' init script has run after its start.
         has_ended = host.done(INIT_SCRIPT) and host.facts.after(INIT_SCRIPT, UPDATE_JOB)
-        if not has_ended:
+        # One that was reverted before it had changed anything never ends, and has broken nothing.
+        has_changed = any(host.facts.after(step, INIT_SCRIPT) for step in (ROOTFS_PARTS_JOB, ROOTFS_FILES_JOB, UPGRADE_JOB))
+        is_untouched = host.done(INIT_SCRIPT) and not has_changed
+        if not has_ended and not is_untouched:
             return True
     if SETTINGS_JOB not in journal or host.done(SETTINGS_JOB):
         return False
