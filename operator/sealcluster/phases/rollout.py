@@ -65,7 +65,7 @@ from sealcluster.rules.kubernetes_versions import (
     upgrade_interrupted,
 )
 from sealcluster.rules.local_volumes import keeps_its_pods
-from sealcluster.rules.names import REACHABLE_API_SERVER, never_ended, running_job
+from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
 from sealcluster.rules.preflight.checks import MIN_FREE_MIB, check_cgroups
 from sealcluster.rules.pull_container_images import pulled, pulled_or_failed
 from sealcluster.rules.rollout import flag_check
@@ -84,7 +84,7 @@ from sealcluster.rules.rollout.progress import (
     waits_for_update,
 )
 from sealcluster.rules.rollout.record import with_updates_recorded
-from sealcluster.rules.rollout.refusals import has_refused
+from sealcluster.rules.rollout.refusals import has_refused, settings_half_applied
 from sealcluster.rules.rollout.update_queue import RECONNECT_JOB, UpdateQueue, reason_not_to_update, reason_to_await_registry, update_order
 from sealcluster.rules.running_spec import needs_running_spec
 
@@ -573,7 +573,7 @@ def _kubeadm_is_about_to_run(view: ClusterView, host: HostView) -> bool:
     """Return True if the host's update runs kubeadm, and no job of ours has left its static pods half changed."""
     if not needs_settings(view, host) and not needs_kubeadm(view, host):
         return False
-    is_half_changed = upgrade_interrupted(host) or never_ended(host, SETTINGS_JOB) or raise_unfinished(host)
+    is_half_changed = upgrade_interrupted(host) or settings_half_applied(host) or raise_unfinished(host)
     return not is_half_changed and not running_job(host, ETCD_PATCH_JOB)
 
 

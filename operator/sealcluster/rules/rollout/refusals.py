@@ -34,6 +34,12 @@ def has_refused_predecessor(view: ClusterView, host: HostView) -> bool:
     return host.facts.journal[SETTINGS_JOB].rc == FILES_REFUSED and view.observed_for < _JUST_STARTED
 
 
+def settings_half_applied(host: HostView) -> bool:
+    """Return True if the latest job of settings has neither succeeded nor put the former ones back. What it wrote may look like an edit."""
+    entry = host.last_run(SETTINGS_JOB)
+    return entry is not None and entry.state != "done" and entry.rc not in (FILES_REFUSED, KUBELET_REFUSED)
+
+
 def has_tried_settings(view: ClusterView, host: HostView) -> bool:
     """Return True if the host's latest job of settings was for those that the spec gives it now."""
     entry = host.last_run(SETTINGS_JOB)
