@@ -577,6 +577,7 @@ def delete_cluster_data(run: Execution) -> None:
     """Remove containers, manifests, keys, kubeconfigs and etcd's data. It is a violation if this costs the quorum."""
     machine, planes = run.machine, run.model.control_planes
     kube = planes.of(machine)
+    planes.pod_network.restart_agent(machine)
     had_quorum = kube is not None and kube.etcd.quorum()
     run.model.pods.kill(machine)
     machine.units.stop("kubelet", run.now)
