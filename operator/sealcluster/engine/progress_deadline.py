@@ -73,12 +73,13 @@ class ProgressDeadline:
 
 
 def _first_causes(waiting: list[Action]) -> list[Action]:
-    """Return the waiting actions to report. A wait for a person comes before those that only wait for other steps."""
+    """Return the waiting actions to report. Those that only wait for other steps come last."""
     on_hosts = [action for action in waiting if action.watch]
     for_people = [action for action in waiting if _waits_for(action, Kind.PERSON)]
     if for_people and all(_waits_for(action, Kind.STEP) for action in on_hosts):
         return for_people
-    return on_hosts or waiting
+    for_no_step = [action for action in waiting if not _waits_for(action, Kind.STEP)]
+    return on_hosts or for_no_step or waiting
 
 
 def _waits_for(action: Action, kind: Kind) -> bool:
