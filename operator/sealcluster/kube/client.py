@@ -7,6 +7,7 @@ for the caller to handle.
 from __future__ import annotations
 
 import json
+import time
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from typing import Any, ParamSpec, TypeVar
 from urllib.parse import urlencode
@@ -203,27 +204,33 @@ class KubeClient:
         self, verb: str, path: str, doing: str, *, accept: tuple[int, ...] = (), attempts: int | None = None, **how: Any
     ) -> Answer:
         """Send the request until an answer is final. A Conflict after a lost answer is marked: an earlier attempt may have succeeded."""
-        lost = False
+
+        async def send() -> Answer:
+            answer = await self._transport.request(verb, self.server + path, doing=doing, seconds=self._timeout, **how)
+            if answer.status >= 300 and answer.status not in accept:
+                raise error_of(answer, doing)
+            return answer
+
+        # stamina leaves kilobytes of reference cycles behind, so only a request that has failed goes through it.
+        deadline = time.monotonic() + self._retry_timeout
+        try:
+            return await send()
+        except Unavailable as error:
+            failure, seconds_left = error, deadline - time.monotonic()
+            if seconds_left <= 0:
+                raise
         retries = stamina.retry_context(
-            on=should_retry,
-            attempts=attempts or self._attempts,
-            timeout=self._retry_timeout,
-            wait_initial=0.2,
-            wait_max=5.0,
-            wait_jitter=0.3,
+            on=should_retry, attempts=attempts or self._attempts, timeout=seconds_left, wait_initial=0.2, wait_max=5.0, wait_jitter=0.3
         )
-        async for attempt in retries:
-            with attempt:
-                try:
-                    answer = await self._transport.request(verb, self.server + path, doing=doing, seconds=self._timeout, **how)
-                    if answer.status >= 300 and answer.status not in accept:
-                        raise error_of(answer, doing)
-                except Unavailable:
-                    lost = True
-                    raise
-                except Conflict as error:
-                    error.after_lost_reply = lost
-                    raise
+        try:
+            async for attempt in retries:
+                with attempt:
+                    if attempt.num == 1:
+                        raise failure
+                    answer = await send()
+        except Conflict as error:
+            error.after_lost_reply = True
+            raise
         return answer
 
 

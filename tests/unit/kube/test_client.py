@@ -1,5 +1,6 @@
 """How the client handles failures of the API server."""
 
+import gc
 import socket
 from unittest.mock import patch
 
@@ -26,6 +27,20 @@ async def test_a_temporary_failure_is_retried(api: ScriptedAPI, client: KubeClie
     api.will(trouble, trouble, (200, {"kind": "Secret"}))
     assert await client.get(SECRETS, "a", "ns") == {"kind": "Secret"}
     assert [asked.path for asked in api.asked] == ["/api/v1/namespaces/ns/secrets/a"] * 3
+
+
+async def test_a_request_that_succeeds_leaves_no_state_of_retries_to_the_garbage_collector(api: ScriptedAPI, client: KubeClient) -> None:
+    def states():
+        return sum(type(each).__name__ == "RetryCallState" for each in gc.get_objects())
+
+    api.will((200, {}))
+    gc.disable()
+    try:
+        before = states()
+        await client.get(SECRETS, "a", "ns")
+        assert states() == before
+    finally:
+        gc.enable()
 
 
 @pytest.mark.parametrize("trouble", [429, 503, LOST])
