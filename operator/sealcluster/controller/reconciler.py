@@ -164,6 +164,7 @@ class Reconciler:
 
     async def _work(self) -> bool:
         """Reconcile until the object is gone. Returns True if another operator took the cluster over before."""
+        await self.pace.await_turn()
         writer = StatusWriter(self.client, self.adapters.clock, self.namespace, self.name, self.uid, status_in(self.body), self._is_owner)
         async with writer:
             self._status.writer = writer

@@ -325,6 +325,8 @@ class Engine:
         if self._reported is not None:
             self._reported.release()
         self._reported = view
+        if report.ready and self._pace.factor() > 1:  # its next pass follows new observations, and can reuse nothing
+            view.results.clear()
         if self._until(report):
             return report
         running = dict(self._scheduler.running)

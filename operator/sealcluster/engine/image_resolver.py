@@ -206,6 +206,7 @@ class ImageResolver:
             is_new_cluster = not view.state.inventory and not view.deleting
             if is_new_cluster and not view.problems:
                 check_new_cluster(view)
+            view.release()
         finally:
             self._observer.images = before
 

@@ -18,7 +18,7 @@ JUST_FAILED = 5.0
 """Seconds for which a failed observation is as good as a new one."""
 
 
-@dataclass
+@dataclass(slots=True)
 class Observation:
     """The last observation of one host. Times are monotonic seconds."""
 

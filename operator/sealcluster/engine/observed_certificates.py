@@ -62,6 +62,8 @@ def check_host_certificates(known: Knowledge, name: str, observation: Observatio
         observation.missing_certificates = ("all",)
         observation.renewals = {}
         return
+    finally:
+        view.release()
     expiries = (_expiry(known, pem) for pem in found.values())
     observation.expiry = min((expiry for expiry in expiries if expiry is not None), default=None)
 

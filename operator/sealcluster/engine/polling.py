@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import zlib
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -32,6 +33,8 @@ RETEST = 10.0
 """Seconds between observations of a host that has failed a test."""
 FULL_PACE = 500
 """Number of hosts in one process from which idle clusters are observed less often."""
+TURN = 10
+"""Iterations of the event loop between the starts of two clusters."""
 RECORDS_ROUNDS = 5
 """Such a cluster's records are read with at least one of this many observations of its hosts."""
 
@@ -45,6 +48,16 @@ class Pace:
 
     def __init__(self) -> None:
         self._hosts: dict[object, int] = {}
+        self._entrance = asyncio.Lock()
+
+    async def await_turn(self) -> None:
+        """Let clusters begin one after another, as fast as the event loop gets round. No cluster waits for the hosts of another.
+
+        A thousand that began together would hold their temporary data together, at the start and in every later round.
+        """
+        async with self._entrance:
+            for _ in range(TURN):
+                await asyncio.sleep(0)
 
     def count(self, engine: object, hosts: int) -> None:
         """Record the number of hosts of this engine, until `forget`."""
