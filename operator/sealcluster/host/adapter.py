@@ -26,6 +26,8 @@ from sealcluster.ssh.settings import SshCounters, SshSettings
 from sealcluster.ssh.tunnel import open_tunnel
 
 FACTS_TIMEOUT = 45.0
+POD_TEST_TIMEOUT = 40.0
+"""Seconds that the limits in test_pod.sh add up to. Without them on top, a slow host would count as unreachable at every attempt."""
 FACTS_LIMIT = 4 << 20
 """Maximum size of the facts script's output in bytes. A host with 2,000 managed files needs a tenth of it.
 An operator of 2,000 hosts must not keep larger answers in memory."""
@@ -72,7 +74,8 @@ class SshHost(Transfers):
     async def facts(self, query: FactsQuery) -> HostFacts:
         """Gather facts in one round trip; changes nothing on the host."""
         mark = nonce()
-        output = await self._connection.execute(facts_script(self._layout, query, mark), within=FACTS_TIMEOUT, doing="gathering facts")
+        within = FACTS_TIMEOUT + POD_TEST_TIMEOUT if query.pod else FACTS_TIMEOUT
+        output = await self._connection.execute(facts_script(self._layout, query, mark), within=within, doing="gathering facts")
         if len(output.stdout) > FACTS_LIMIT:
             raise TransientError(
                 f"gathering facts on host {self._name}: the output is larger than {FACTS_LIMIT >> 20} MiB", host=self._name

@@ -58,6 +58,13 @@ async def test_only_the_hosts_own_fault_fails_the_test_pod(m1, plugin, refusal, 
     assert m1.file("/removed").exists() == (bool(found) or plugin == "calico")
 
 
+async def test_the_test_pod_has_time_of_its_own_so_that_a_slow_host_stays_reachable(m1, monkeypatch):
+    monkeypatch.setattr("sealcluster.host.adapter.FACTS_TIMEOUT", 0.001)
+    with_network(m1, "flannel", f"{REFUSAL}no route")
+    write(m1, "/var/lib/kubelet/kubeadm-flags.env", "")
+    assert (await m1.port().facts(FactsQuery(pod=True))).pod_network_failure == "no route"
+
+
 async def test_only_old_addresses_of_our_network_without_a_sandbox_are_freed(m1):
     with_network(m1)
     networks = "/var/lib/cni/networks"
