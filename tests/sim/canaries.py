@@ -137,12 +137,12 @@ def listening(outlets: Outlets) -> Iterator[None]:
     logging.getLogger("asyncssh").setLevel(logging.DEBUG)
     run = ModelHost.run
 
-    async def watched(self: ModelHost, job: Job, attempt: int, fence: Fence) -> Any:
+    async def watched(self: ModelHost, job: Job, attempt: int, fence: Fence, query: FactsQuery | None = None) -> Any:
         outlets.jobs.append((self.target.name, job))
         outlets.add("what is logged of a job", repr(job))
         _command(outlets, JobAttempt(self.target.name, job, attempt, fence))
         try:
-            result = await run(self, job, attempt, fence)
+            result = await run(self, job, attempt, fence, query)
         except Exception as error:
             outlets.add("exceptions", "".join(traceback.format_exception(error)))
             raise

@@ -161,9 +161,9 @@ class _CountedHost:
     async def facts(self, query: FactsQuery) -> HostFacts:
         return await self._effects.read(lambda: self._inner.facts(query))
 
-    async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
+    async def run(self, job: Job, attempt: int, fence: Fence, query: FactsQuery | None = None) -> JobResult:
         name = f"{self._name}: run {job.step} #{attempt}"
-        return await self._effects.change(name, lambda: self._inner.run(job, attempt, fence))
+        return await self._effects.change(name, lambda: self._inner.run(job, attempt, fence, query))
 
     async def install(self, installation: Installation) -> JobResult:
         return await self._effects.change(f"{self._name}: install packages", lambda: self._inner.install(installation))

@@ -21,12 +21,13 @@ from sealcluster.core.facts import HostFacts, JobFacts, JournalEntry, Snapshot
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
 from sealcluster.core.ops import OWN_FAILURE, PIECE, File, Job, JobResult, Pieces, PutFiles
-from sealcluster.core.ports import PKI, Backups, Fence, Management, PartFiles, Progress, Records, Workload
+from sealcluster.core.ports import PKI, Backups, FactsQuery, Fence, Management, PartFiles, Progress, Records, Workload
 from sealcluster.core.ports.power import BmcTarget, Power, System
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.bmc_access import bmc_target
+from sealcluster.engine.observations import ReturnedFacts
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.state_store import StateStore
 from sealcluster.engine.upload_meter import UploadMeter
@@ -70,19 +71,22 @@ class Executor:
         self._hashing = asyncio.Lock()
         self._plan: ClusterView | None = None
         self._fenced_hosts: set[str] = set()
+        self.returned: dict[str, ReturnedFacts] = {}
+        """What the last job of this executor's action has observed, by host."""
 
     def for_plan(self, view: ClusterView) -> Executor:
         """Return the executor for one action that was planned on this view. Newer observations may exist."""
         own = copy.copy(self)  # they share the counter of attempts and the pieces
         own._plan = view
         own._fenced_hosts = set()
+        own.returned = {}
         return own
 
     async def update_state(self, change: Callable[[StateRecord], StateRecord]) -> StateRecord:
         return await self._state_store.update(change)
 
     # --- hosts -------------------------------------------------------------------------------------------------
-    async def run(self, host: str, job: Job, *, reason: Reason) -> JobResult:
+    async def run(self, host: str, job: Job, *, reason: Reason, ends_action: bool = False) -> JobResult:
         """Start the next attempt of a job, or attach to the one that runs."""
         state = self._state_store.state
         if self._plan is not None and self._plan.hold is not None:
@@ -96,15 +100,16 @@ class Executor:
         if job.step != FENCE:
             await self._fence_before_first_change(host)
         fence = self._observer.fence
+        query = self._observer.query_for_job(host) if ends_action else None
         try:
-            return await self._run(host, job, fence, reason)
+            return await self._run(host, job, fence, reason, query)
         except Fenced as error:
             if self._observer.fence.number == fence.number:
                 raise
             # We have raised our own number meanwhile, as a change of keys does. The next attempt tells who is right.
             raise StateConflict(error.message) from error
 
-    async def _run(self, host: str, job: Job, fence: Fence, reason: Reason) -> JobResult:
+    async def _run(self, host: str, job: Job, fence: Fence, reason: Reason, query: FactsQuery | None = None) -> JobResult:
         """Run a job under this fencing number, or attach to its running attempt. Raises JobFailed if it fails."""
         facts = self._observer.facts.get(host)
         running = facts.jobs.get(job.step) if facts else None
@@ -121,7 +126,9 @@ class Executor:
             started_attempts = self._attempts.get((host, job.step), 0)
             attempt = max(observed_attempts, started_attempts) + 1
             self._attempts[host, job.step] = attempt
-            result = await port.run(job, attempt, fence)
+            result = await port.run(job, attempt, fence, query)
+        if query is not None and result.facts is not None:
+            self.returned[host] = ReturnedFacts(query, result.facts, monotonic() - result.facts_age)
         if result.rc != 0:
             raise _job_error(host, job, result, reason)
         return result

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from sealcluster.core.facts import HostFacts, NodeFacts
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.plan import Problem
+from sealcluster.core.ports import FactsQuery
 from sealcluster.core.symptoms import LASTING, REPAIRABLE, Part, Symptom, symptoms
 from sealcluster.engine.async_utils import monotonic
 
@@ -16,6 +17,15 @@ NODE_GRACE = 40.0
 """Seconds for which a kubelet has been silent when Kubernetes marks its Node. It is 50 from v1.32 on."""
 JUST_FAILED = 5.0
 """Seconds for which a failed observation is as good as a new one."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReturnedFacts:
+    """Facts that came with the result of a job. Their gathering began at the monotonic time `not_before`, or later."""
+
+    query: FactsQuery
+    facts: HostFacts
+    not_before: float
 
 
 @dataclass(slots=True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 
 from sealcluster.api import DeletionPolicy, Host, Reason
@@ -15,7 +15,7 @@ from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
 from sealcluster.core.host_view import BOOT_TIME
 from sealcluster.core.plan import CONNECT, Failure, Problem
-from sealcluster.core.ports import Fence, HostPort, HostTarget
+from sealcluster.core.ports import FactsQuery, Fence, HostPort, HostTarget
 from sealcluster.core.state import UNKNOWN_MACHINE
 from sealcluster.core.symptoms import Part
 from sealcluster.core.unknown import UNKNOWN
@@ -26,7 +26,7 @@ from sealcluster.engine.facts_query import facts_query
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.monitors.cluster import ClusterProbes
 from sealcluster.engine.monitors.polled import attempt
-from sealcluster.engine.observations import Observation
+from sealcluster.engine.observations import Observation, ReturnedFacts
 from sealcluster.engine.observed_certificates import check_host_certificates
 from sealcluster.rules.missing_inputs import text_problems
 from sealcluster.rules.power.repair import failing_together, is_excused
@@ -138,12 +138,12 @@ class Observer(Knowledge):
             self.network.follow(self.desired.spec, self.state, cluster, built_in=self.has_built_in_network())
             self.network.saw_objects(objects, began)
 
-    async def observe_hosts(self, names: Iterable[str]) -> None:
+    async def observe_hosts(self, names: Iterable[str], returned: Mapping[str, ReturnedFacts] | None = None) -> None:
         """Observe these hosts concurrently. A key that was trusted on first use is on record when this returns."""
         try:
             async with asyncio.TaskGroup() as group:
                 for name in names:
-                    group.create_task(self.observe(name))
+                    group.create_task(self.observe(name, returned.get(name) if returned else None))
         except ExceptionGroup as errors:
             raise decisive_error(errors) from errors
         if self.first_keys.has_unrecorded:
@@ -231,9 +231,21 @@ class Observer(Knowledge):
             return ()
         return tuple(self.desired.spec.referenced_texts())
 
-    async def observe(self, name: str) -> None:
-        """Observe one host. An error is kept as the reason why it is unreachable."""
+    def query_for_job(self, name: str) -> FactsQuery | None:
+        """Return what a job may observe on this host at its end; None if a probe or a test pod is due, which need their own timing."""
+        if name not in self.observations or self.network.probe_for(name, monotonic()) is not None:
+            return None
+        query = facts_query(self, name)
+        return None if query.pod else query
+
+    async def observe(self, name: str, returned: ReturnedFacts | None = None) -> None:
+        """Observe one host. An error is kept as the reason why it is unreachable.
+
+        The host is not asked if a job has just `returned` the answer to the same query, and no observation may be newer.
+        """
         observation = self.observations.setdefault(name, Observation())
+        if returned is not None and returned.not_before < observation.observed_at:
+            returned = None
         observation.started += 1
         number = observation.started
         now = monotonic()
@@ -262,7 +274,13 @@ class Observer(Knowledge):
                 began = monotonic()
                 probe = self.network.probe_for(name, began)
                 query = facts_query(self, name, probe.query if probe else None)
-                facts = await connection.facts(query)
+                is_same_endpoint = observation.facts_from == (reach.address, reach.port)
+                if returned is not None and returned.query == query and is_same_endpoint:
+                    facts = returned.facts
+                    now = returned.not_before
+                    connection = None  # it has shown no key this time
+                else:
+                    facts = await connection.facts(query)
         except SealError as error:
             if number >= observation.finished:
                 self._record_failure(name, observation, error, number, now)

@@ -20,6 +20,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.engine.action_results import ActionResults
 from sealcluster.engine.executor import Executor
+from sealcluster.engine.observations import ReturnedFacts
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.planner import Planner, all_actions
 from sealcluster.phases import Context, Phase
@@ -186,7 +187,7 @@ class Scheduler:
         self._tasks.clear()
         self.running.clear()
 
-    async def refresh_after(self, ended: Sequence[Action]) -> None:
+    async def refresh_after(self, ended: Sequence[Action], returned: Mapping[str, ReturnedFacts] | None = None) -> None:
         """Observe what these actions may have changed, and whatever became stale meanwhile."""
         touched: set[str] = set()
         phases = self.planner.phases
@@ -194,9 +195,11 @@ class Scheduler:
             if not action.host:
                 await self.observer.load_records()
             touched.update(phases[action.phase].stale_hosts(lambda: self.observer.view({}), action))
+        if returned and not self.observer.stale.isdisjoint(returned):
+            returned = None
         touched |= self.observer.stale
         self.observer.stale = set()
-        await self.observer.observe_hosts(sorted(touched))
+        await self.observer.observe_hosts(sorted(touched), returned)
         if any(phases[action.phase].changes_nodes for action in ended):
             await self.observer.observe_cluster()
 
@@ -205,18 +208,19 @@ class Scheduler:
 
         The action has ended only after that observation. Other actions do not wait for it.
         """
-        await self._carry_out(view, action)
+        executor = self.executor.for_plan(view)
+        await self._carry_out(executor, view, action)
         if self.fenced is None:
-            await self.refresh_after((action,))
+            await self.refresh_after((action,), executor.returned)
 
-    async def _carry_out(self, view: ClusterView, action: Action) -> None:
+    async def _carry_out(self, executor: Executor, view: ClusterView, action: Action) -> None:
         """Let the action's phase apply it within its budget, and record the result."""
         phase = self.planner.phases[action.phase]
         log_context = {"cluster": view.name, "host": action.host, "phase": action.phase}
         log.info("%s: %s", phase.title, action.title, extra={**log_context, "why": action.why})
         try:
             async with self.observer.budgets.of(action):
-                await phase.apply(self._context(action, view), view, action)
+                await phase.apply(self._context(executor, action, view), view, action)
         except Fenced as error:
             self.fenced = error
         except StateConflict as error:
@@ -231,7 +235,7 @@ class Scheduler:
         else:
             self.results.succeeded(action)
 
-    def _context(self, action: Action, view: ClusterView) -> Context:
+    def _context(self, executor: Executor, action: Action, view: ClusterView) -> Context:
         """Return the executor, the ports and the callbacks with which a phase applies this action."""
         observer = self.observer
 
@@ -248,7 +252,7 @@ class Scheduler:
                 log.info("cleaned; differs from before the claim: %s", ", ".join(lines), extra=log_context)
 
         return Context(
-            self.executor.for_plan(view),
+            executor,
             observer.ports.certs,
             observer.ports.clock,
             lambda arch: self.resolve(arch, progress),

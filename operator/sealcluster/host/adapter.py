@@ -13,7 +13,7 @@ from sealcluster.core.needs import Installation
 from sealcluster.core.ops import Job, JobResult, Value, words
 from sealcluster.core.ports import Bastion, FactsQuery, Fence, HostTarget
 from sealcluster.core.redact import decode_log
-from sealcluster.host.facts import facts_script, parse_facts
+from sealcluster.host.facts import FACTS_LIMIT, facts_script, parse_facts
 from sealcluster.host.inspection import inspection_script, parse_inspection
 from sealcluster.host.jobs import JobAttempt, JobRunner, JobTimeouts, masked
 from sealcluster.host.scripts import Layout, nonce, program
@@ -28,9 +28,6 @@ from sealcluster.ssh.tunnel import open_tunnel
 FACTS_TIMEOUT = 45.0
 POD_TEST_TIMEOUT = 40.0
 """Seconds that the limits in test_pod.sh add up to. Without them on top, a slow host would count as unreachable at every attempt."""
-FACTS_LIMIT = 4 << 20
-"""Maximum size of the facts script's output in bytes. A host with 2,000 managed files needs a tenth of it.
-An operator of 2,000 hosts must not keep larger answers in memory."""
 COMMAND = 'text=$(cat) && eval "$text" 2>&1 </dev/null'
 """Reads the command text from standard input, then runs it with an empty standard input."""
 
@@ -100,9 +97,9 @@ class SshHost(Transfers):
         except ValueError as error:
             raise TransientError(f"{doing} on host {self._name}: {error} (exit code {output.rc})", host=self._name) from error
 
-    async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
+    async def run(self, job: Job, attempt: int, fence: Fence, query: FactsQuery | None = None) -> JobResult:
         """Start this attempt of the job, or re-attach to it, and wait until it ends."""
-        return await self._jobs.run(JobAttempt(self._name, job, attempt, fence))
+        return await self._jobs.run(JobAttempt(self._name, job, attempt, fence), query)
 
     async def command(self, text: str, *, within: float, on_line: Callable[[str], None], data_mark: str = "") -> int:
         """Run a user's shell command as root and return its exit code. `on_line` gets each line of stdout and stderr as it is printed.

@@ -33,6 +33,9 @@ _ERROR = re.compile(r"^([EF][0-9]{4} |panic: |containerd: |[Ee]rror)|level=(erro
 _TIMESTAMP = re.compile(r'^([IWEF][0-9]{4} [^\]]*\] |time="[^"]*" )')
 """The start of a line of klog or logrus. With it, the status would change at every restart."""
 
+FACTS_LIMIT = 4 << 20
+"""Maximum size of the facts script's output in bytes. A host with 2,000 managed files needs a tenth of it.
+An operator of 2,000 hosts must not keep larger answers in memory."""
 MAX_NAME = 253
 MAX_WORD = 64
 MAX_LINE = 300

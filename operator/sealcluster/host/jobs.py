@@ -6,6 +6,7 @@ A job is a detached process on the host. It keeps running when the SSH connectio
 from __future__ import annotations
 
 import asyncio
+import logging
 import math
 import re
 import time
@@ -14,12 +15,15 @@ from dataclasses import dataclass, replace
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import Fenced, TransientError
 from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, ReleaseHost, Value, is_repeatable, secrets_of, unit_of
-from sealcluster.core.ports import Fence
+from sealcluster.core.ports import FactsQuery, Fence
 from sealcluster.core.redact import Redactor, decode_log, decode_printable
+from sealcluster.host.facts import FACTS_LIMIT, facts_script, parse_facts
 from sealcluster.host.operations import SHARED, JobFiles, recipe
 from sealcluster.host.output import managed_by_another, owned_by_another_cluster, sections, unclaimed
 from sealcluster.host.scripts import STRICT, Layout, assemble, nonce, program
-from sealcluster.ssh.connection import Connection
+from sealcluster.ssh.connection import Connection, Output
+
+log = logging.getLogger("sealcluster.host")
 
 WORD = re.compile(r"[A-Za-z0-9][A-Za-z0-9._:@+-]*")
 """Allowed form of step names, digests and cluster ids: they are single words in the journal."""
@@ -105,7 +109,7 @@ class JobRunner:
     def __init__(self, connection: Connection, layout: Layout, timeouts: JobTimeouts) -> None:
         self._connection, self._layout, self._timeouts = connection, layout, timeouts
 
-    async def run(self, attempt: JobAttempt) -> JobResult:
+    async def run(self, attempt: JobAttempt, query: FactsQuery | None = None) -> JobResult:
         """See `core.ports.HostPort.run`."""
         attempt.check()
         archive = attempt.files(self._layout).tar()
@@ -113,9 +117,13 @@ class JobRunner:
         deadline: float | None = None
         while True:
             before = self._connection.commands
+            mark = nonce()
+            afterwards = facts_script(self._layout, query, mark) if query else ""
+            began = time.monotonic()
             try:
-                answer = await self._follow(attempt, archive)
+                answer, output = await self._follow(attempt, archive, afterwards)
             except TransientError as error:
+                query = None  # the facts may be what hangs, and must not cost the job's result
                 now = time.monotonic()
                 started = deadline is not None or self._connection.commands > before
                 if error.reason != Reason.HOST_UNREACHABLE or not started or (deadline is not None and now >= deadline):
@@ -125,15 +133,24 @@ class JobRunner:
                 continue
             deadline = None
             result = self._parse(attempt, answer)
-            if result is not None:
-                return masked(result, redact)
+            if result is None:
+                continue
+            if query is not None and result.rc == 0:
+                try:
+                    waited = int(answer["waited"]) / 100
+                    facts = parse_facts(answer["end"][:FACTS_LIMIT], mark, query, output.sent + waited, output.started + waited)
+                    result = replace(result, facts=facts, facts_age=max(0.0, time.monotonic() - began - waited))
+                except (ValueError, LookupError, ArithmeticError) as error:  # the observation that follows reports the cause
+                    log.debug("reading the facts after %s on host %s: %s", attempt.job.step, attempt.host, type(error).__name__)
+            return masked(result, redact)
 
-    async def _follow(self, attempt: JobAttempt, archive: bytes) -> dict[str, bytes]:
+    async def _follow(self, attempt: JobAttempt, archive: bytes, afterwards: str) -> tuple[dict[str, bytes], Output]:
+        """Follow the job for one poll, and return the answer's sections. The last one has what `afterwards` prints after a success."""
         mark = nonce()
         values = {**attempt.values(self._layout), "N": mark, "wait": int(self._timeouts.poll)}
         doing = f"running {attempt.job.step}"
         output = await self._connection.execute(
-            program("start", values),
+            program("start", values) + afterwards,
             archive,
             within=self._timeouts.poll + self._timeouts.slack,
             doing=doing,
@@ -149,7 +166,7 @@ class JobRunner:
                 exit_code=output.rc,
                 output=output.stderr[-2000:],
             )
-        return dict(found)
+        return dict(found), output
 
     def _parse(self, attempt: JobAttempt, answer: dict[str, bytes]) -> JobResult | None:
         try:
@@ -168,8 +185,8 @@ class JobRunner:
                     output = decode_printable(answer["out"])
                     unit_log = decode_log(answer.get("unit", b"")).strip("\n")
                     unit = unit_of(attempt.job.op) if unit_log else ""
-                    log = decode_log(answer["log"]).strip("\n")
-                    return JobResult(int(words[0]), log, output, float(words[1]), unit, unit_log)
+                    job_log = decode_log(answer["log"]).strip("\n")
+                    return JobResult(int(words[0]), job_log, output, float(words[1]), unit, unit_log)
                 case "running":
                     return None
                 case "other":

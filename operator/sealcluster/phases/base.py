@@ -29,8 +29,11 @@ class Executor(Protocol):
     It keeps the journal, checks the fencing number, and stops when the action is cancelled.
     """
 
-    async def run(self, host: str, job: Job, *, reason: Reason) -> JobResult:
-        """Run a job on a host. A non-zero exit code raises a SealError with this reason and the job's last lines."""
+    async def run(self, host: str, job: Job, *, reason: Reason, ends_action: bool = False) -> JobResult:
+        """Run a job on a host. A non-zero exit code raises a SealError with this reason and the job's last lines.
+
+        `ends_action`: the action does nothing after this job, so the job can return the host's next observation.
+        """
 
     async def install(self, host: str, installation: Installation) -> None:
         """Install packages on a host that is not claimed yet.

@@ -56,7 +56,7 @@ class Bootstrap(Phase):
         """Run the script."""
         job = script_job(view, view.hosts[action.host], action.subject)
         reason = Reason.CHECK_SCRIPT_FAILED if action.subject == CHECK else Reason.SCRIPT_FAILED
-        await context.executor.run(action.host, job, reason=reason)
+        await context.executor.run(action.host, job, reason=reason, ends_action=True)
 
 
 def _next_script(view: ClusterView, host: HostView) -> str:

@@ -236,7 +236,7 @@ class Certificates(Phase):
         needs_restart = renewal and not CONTROLLER_CERTIFICATES.isdisjoint(signed)
         step = CONTROLLERS_JOB if needs_restart else INSTALL_JOB
         job = Job(step, digest_items(signed.items()), InstallCertificates(signed, in_use(pki.ca)[0]), timeout=60)
-        await context.executor.run(host.name, job, reason=Reason.CERTIFICATE_FAILED)
+        await context.executor.run(host.name, job, reason=Reason.CERTIFICATE_FAILED, ends_action=True)
 
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
         """Return the condition `CertificatesValid`."""

@@ -90,7 +90,7 @@ async def _claim(context: Context, view: ClusterView, host: HostView) -> None:
         # Old records only lacked its entry. Other phases begin as soon as that exists, so no job may follow it.
         return
     op = Claim(cluster_id, host.name, ports=reserved_ports(view), ipv6=view.spec.network.dual_stack)
-    await context.executor.run(host.name, Job(CLAIM_JOB, job_digest, op, timeout=60), reason=Reason.HOST_CHANGE_FAILED)
+    await context.executor.run(host.name, Job(CLAIM_JOB, job_digest, op, timeout=60), reason=Reason.HOST_CHANGE_FAILED, ends_action=True)
 
 
 def _is_claimed(view: ClusterView, host: HostView) -> bool:

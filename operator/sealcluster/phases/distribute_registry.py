@@ -166,7 +166,7 @@ class DistributeRegistry(Phase):
             await context.executor.run(host.name, preparation, reason=Reason.REGISTRY_FAILED)
         script = RunScript(f"{root}/scripts", _start_script(view, host), env, unit="registry")
         job = Job(REGISTRY_JOB, identity, script, timeout=300)
-        await context.executor.run(host.name, job, reason=Reason.REGISTRY_FAILED)
+        await context.executor.run(host.name, job, reason=Reason.REGISTRY_FAILED, ends_action=True)
 
     async def _offer(self, context: Context, view: ClusterView, host: HostView) -> None:
         """Put the parts of the root file system into the registry, from which the other hosts download them."""
@@ -175,7 +175,7 @@ class DistributeRegistry(Phase):
         missing = await context.executor.missing(host.name, parts, root)
         await context.executor.send(host.name, sorted(missing), context.progress)
         job = Job(PARTS_JOB, parts_digest(view, host), CommitRegistry(root, (), (), parts, PARTS_REPOSITORY))
-        await context.executor.run(host.name, job, reason=Reason.REGISTRY_FAILED)
+        await context.executor.run(host.name, job, reason=Reason.REGISTRY_FAILED, ends_action=True)
 
     async def _fill(self, context: Context, view: ClusterView, host: HostView) -> None:
         """Send the blobs of all container images to the host, and move them into its registry."""
@@ -190,7 +190,7 @@ class DistributeRegistry(Phase):
         else:
             missing = frozenset(blobs)
         await context.executor.send(host.name, [blob for blob in blobs if blob in missing], context.progress)
-        await context.executor.run(host.name, _commit_job(view, blobs), reason=Reason.REGISTRY_FAILED)
+        await context.executor.run(host.name, _commit_job(view, blobs), reason=Reason.REGISTRY_FAILED, ends_action=True)
 
     async def _copy(self, context: Context, view: ClusterView, host: HostView, *, commit: bool) -> None:
         """Download the blobs that a copy lacks from a complete registry. With `commit`, move them into the copy.

@@ -187,7 +187,7 @@ class DistributeRootfs(Phase):
             job = _exchange_job(view, action, await context.executor.pieces(needed))
             await context.executor.run(host.name, job, reason=Reason.DISTRIBUTION_FAILED)
         else:
-            await context.executor.run(host.name, _fetch_job(view, host, needed), reason=Reason.REGISTRY_FAILED)
+            await context.executor.run(host.name, _fetch_job(view, host, needed), reason=Reason.REGISTRY_FAILED, ends_action=True)
 
     async def _prepare(self, context: Context, view: ClusterView, host: HostView) -> None:
         """Bring the parts of the host's next update to it, and unpack them beside what it runs."""
@@ -218,7 +218,7 @@ class DistributeRootfs(Phase):
             parts_job = Job(ROOTFS_PARTS_JOB, parts_digest(view, host), op, timeout=900)
             await context.executor.run(host.name, parts_job, reason=Reason.DISTRIBUTION_FAILED)
         files_job = Job(ROOTFS_FILES_JOB, rootfs_digest(view, host), PutFiles(files), timeout=120)
-        await context.executor.run(host.name, files_job, reason=Reason.DISTRIBUTION_FAILED)
+        await context.executor.run(host.name, files_job, reason=Reason.DISTRIBUTION_FAILED, ends_action=True)
 
 
 def _preparation(view: ClusterView, host: HostView) -> Job:

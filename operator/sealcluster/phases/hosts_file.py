@@ -42,4 +42,4 @@ class HostsFile(Phase):
         entries = hosts_entries(view, view.hosts[action.host])
         op = WriteHosts(entries, str(view.spec.endpoint.domain))
         job = Job(HOSTS_JOB, digest(hosts_block(entries)), op, timeout=60)
-        await context.executor.run(action.host, job, reason=Reason.HOST_CHANGE_FAILED)
+        await context.executor.run(action.host, job, reason=Reason.HOST_CHANGE_FAILED, ends_action=True)

@@ -91,7 +91,7 @@ class LoadBalancer(Phase):
         """Write the load balancer's files, from which kubelet starts the pod, or connect kubelet to it."""
         host = view.hosts[action.host]
         job = _connect_job(view) if action.type is CONNECT else _write_job(view, host)
-        await context.executor.run(host.name, job, reason=Reason.HOST_CHANGE_FAILED)
+        await context.executor.run(host.name, job, reason=Reason.HOST_CHANGE_FAILED, ends_action=True)
 
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
         """Return the condition `EndpointReachable`."""

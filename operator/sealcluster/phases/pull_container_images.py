@@ -78,7 +78,7 @@ class PullContainerImages(Phase):
         """Run the job that pulls or refreshes the container images of one host."""
         host = view.hosts[action.host]
         job = _refresh_job(view) if action.type is REFRESH else _pull_job(view, host)
-        await context.executor.run(host.name, job, reason=Reason.CONTAINER_IMAGE_PULL_FAILED)
+        await context.executor.run(host.name, job, reason=Reason.CONTAINER_IMAGE_PULL_FAILED, ends_action=True)
 
 
 def _pull_job(view: ClusterView, host: HostView) -> Job:

@@ -60,7 +60,7 @@ class Registries(Phase):
         files = _wanted_files(view)
         obsolete = _written_files(view.hosts[action.host]).keys() - {file.path for file in files}
         job = Job(REGISTRIES_JOB, files_digest(files), WriteRegistries(files, tuple(sorted(obsolete))), timeout=120)
-        await context.executor.run(action.host, job, reason=Reason.HOST_CHANGE_FAILED)
+        await context.executor.run(action.host, job, reason=Reason.HOST_CHANGE_FAILED, ends_action=True)
 
 
 def _written_files(host: HostView) -> dict[str, str | None]:

@@ -3,10 +3,12 @@
 import asyncio
 import os
 import signal
+import time
 
 import pytest
 
 from sealcluster.core.ops import RunScript
+from sealcluster.core.ports import FactsQuery
 from sshkit.jobs import until
 from sshkit.machine import OURS, job
 from sshkit.sandbox import alive, shown
@@ -127,3 +129,28 @@ async def test_a_private_key_whose_beginning_is_cut_off_is_masked(m1):
     m1.file("/work/key").write_text(key)
     result = await m1.port().run(job(op), 1, OURS)
     assert result.log.startswith("[…]\n***\n....")
+
+
+async def test_a_job_returns_the_facts_from_after_its_end_in_the_same_command(m1):
+    port, slow = m1.port(), job(m1.shell("sleep 3"))
+    await port.run(slow, 1, OURS)
+    before = port.commands
+    result = await port.run(slow, 1, OURS, FactsQuery())
+    assert port.commands == before + 1
+    assert result.facts.jobs == (await port.facts(FactsQuery())).jobs
+    began = time.monotonic()
+    result = await port.run(slow, 2, OURS, FactsQuery())
+    assert (result.facts.journal[slow.step].attempt, result.facts.journal[slow.step].state) == (2, "done")
+    assert result.facts_age < time.monotonic() - began - 2.5
+    assert abs(result.facts.skew) < 2, "the time of the job is not that of a wrong clock"
+
+
+async def test_a_failed_job_returns_no_facts(m1):
+    result = await m1.port().run(job(m1.shell("exit 3")), 1, OURS, FactsQuery())
+    assert (result.rc, result.facts) == (3, None)
+
+
+async def test_facts_that_break_off_do_not_cost_the_result(m1):
+    m1.box.tool("uname", '#!/bin/sh\nkill -KILL "$PPID"\n')
+    result = await m1.port().run(job(m1.shell("echo changed")), 1, OURS, FactsQuery())
+    assert (result.rc, result.log, result.facts) == (0, "changed", None)

@@ -7,6 +7,7 @@ import contextlib
 import hashlib
 import shlex
 from collections.abc import AsyncIterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from sealcluster.api.conditions import Reason
@@ -141,7 +142,9 @@ class ModelHost:
     # --- the port ----------------------------------------------------------------------------------------------
     async def facts(self, query: FactsQuery) -> HostFacts:
         """Observe the host."""
-        machine = await self._connect("facts")
+        return await self._gather(await self._connect("facts"), query)
+
+    async def _gather(self, machine: Machine, query: FactsQuery) -> HostFacts:
         async with self._require_connection(machine, "gathering facts"):
             await asyncio.sleep(observe.probing(self.model, machine, query))
             with self.model.control_planes.one_moment():
@@ -155,7 +158,7 @@ class ModelHost:
         facts = await self.facts(FactsQuery(etcd=True, certificates=True, preflight=True))
         return foreign.inspect(self.model, await self._connect("facts"), facts)
 
-    async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
+    async def run(self, job: Job, attempt: int, fence: Fence, query: FactsQuery | None = None) -> JobResult:
         """Start the job, or attach to it, and wait for its result."""
         machine = await self._connect("start")
         while (run := self._start(machine, job, attempt, fence)) is None:
@@ -172,7 +175,13 @@ class ModelHost:
             raise self._unreachable(f"waiting for {job.step}: the connection was lost")
         if run.result is None:
             raise TransientError(f"running {job.step}: the machine went down before it ended", host=self.target.name, step=job.step)
-        return self._redacted(job, run.result)
+        result = self._redacted(job, run.result)
+        if query is None or result.rc != 0:
+            return result
+        began = self.model.now()
+        await asyncio.sleep(self.model.timing.sample("facts", machine.name) * machine.slow)
+        facts = await self._gather(machine, query)
+        return replace(result, facts=facts, facts_age=self.model.now() - began)
 
     def _redacted(self, job: Job, result: JobResult) -> JobResult:
         """Mask secrets in the logs, as the real adapter does."""

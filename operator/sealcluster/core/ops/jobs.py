@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
+from sealcluster.core.facts import HostFacts
 from sealcluster.core.ops.declaration import Op
 
 OWN_FAILURE = "own-failure"
@@ -38,3 +39,7 @@ class JobResult:
     """Last lines of the unit's log, if the job failed."""
     disk_full: bool = False
     """True if the log tells of a full disk."""
+    facts: HostFacts | None = field(default=None, repr=False)
+    """The host's facts after a success, if they were asked for and could be gathered."""
+    facts_age: float = 0.0
+    """The most seconds that can have passed since their gathering began."""

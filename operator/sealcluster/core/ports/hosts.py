@@ -159,12 +159,12 @@ class HostPort(Protocol):
     async def inspect(self) -> HostInspection:
         """Describe a host of a cluster that another tool has made, without changing anything."""
 
-    async def run(self, job: Job, attempt: int, fence: Fence) -> JobResult:
+    async def run(self, job: Job, attempt: int, fence: Fence, query: FactsQuery | None = None) -> JobResult:
         """Start this attempt of the job, or attach to it if it is running or has ended, and wait for its end.
 
         The same (step, digest, attempt) never starts twice. An exit code other than 0 is a result, not an error. Raises Fenced if the host has seen
         a higher fencing number, TerminalError HostOfAnotherCluster if the host belongs to another cluster, and TransientError if the connection is
-        lost (the job continues) or a reboot interrupted the job.
+        lost (the job continues) or a reboot interrupted the job. With `query`, the same round trip gathers `JobResult.facts`.
         """
 
     async def install(self, installation: Installation) -> JobResult:

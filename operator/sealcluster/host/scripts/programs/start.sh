@@ -157,7 +157,7 @@ start_or_find() {
 follow() {
 	polls=0
 	read_uptime
-	until=$((up + wait))
+	until=$((up + wait * 100))
 	while ! [ -e "$d/began" ] && ! [ -s "$d/rc" ] && [ "$polls" -lt 50 ]; do
 		polls=$((polls + 1))
 		sleep 0.01
@@ -172,17 +172,23 @@ follow() {
 	done
 }
 
+# Sets `up` to the hundredths of a second since boot.
 read_uptime() {
 	read -r up _ </proc/uptime
-	up=${up%.*}
+	up=${up%.*}${up#*.}
 }
 
 # last <bytes> <file>...: the end of these files together, after a mark if something was cut off.
 last() {
 	most=$1
 	shift
-	[ "$(cat "$@" 2>/dev/null | wc -c)" -le "$most" ] || printf '[…]\n'
-	cat "$@" 2>/dev/null | tail -c "$most"
+	if [ -s "${2-}" ]; then # only a log that is far too long has a second file
+		printf '[…]\n'
+		cat "$@" 2>/dev/null | tail -c "$most"
+	else
+		[ "$(stat -c %s "$1")" -le "$most" ] || printf '[…]\n'
+		tail -c "$most" "$1"
+	fi
 }
 
 report() {
@@ -204,12 +210,20 @@ report() {
 	section out
 	[ ! -s "$d/out" ] || head -c 4194304 "$d/out"
 	if [ "$rc" = 0 ] && [ -n "$final" ] && ! [ -e "$S/owner" ]; then find "$S/" -mindepth 1 -delete && rmdir "$S" 2>/dev/null; fi
+	read_uptime
+	section waited
+	echo $((up - called))
 	section end
 }
 
+read_uptime
+called=$up
 check_owner
 check_claimed
 [ -d "$S/jobs" ] && [ -d "$S/store" ] || output=$(mkdir -p "$S" "$S/jobs" "$S/store" 2>&1) || answer refused "$output"
 start_or_find
 follow
 report
+# The script that gathers facts may follow.
+[ "$rc" = 0 ] || exit 0
+exec </dev/null
