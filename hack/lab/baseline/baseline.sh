@@ -36,6 +36,13 @@ join_master() {
     sed -i 's/^$first sealos.hub apiserver.cluster.local\$/$first sealos.hub\n$1 apiserver.cluster.local/' /etc/hosts"
 }
 
+# Only a voter answers this request, and only with a quorum.
+await_vote() {
+  on "$1" "pki=/etc/kubernetes/pki/etcd; for _ in \$(seq 300); do
+    curl -sf -m 5 --noproxy '*' --cacert \$pki/ca.crt --cert \$pki/server.crt --key \$pki/server.key -d '{\"linearizable\":true}' \
+      https://127.0.0.1:2379/v3/cluster/member/list >/dev/null && exit; sleep 1; done; exit 1"
+}
+
 join_worker() { on "$1" "$join"; }
 
 pull() { on "$1" "kubeadm config images pull --kubernetes-version $version"; }
@@ -74,11 +81,18 @@ on "$first" "kubeadm init phase upload-certs --upload-certs --certificate-key $c
 found=$(kubectl -n kube-public get configmap cluster-info -o jsonpath='{.data.kubeconfig}')
 token=$(on "$first" kubeadm token create 2>/dev/null)
 join="echo '$found' >/root/cluster-info && kubeadm join --discovery-file /root/cluster-info --tls-bootstrap-token $token --ignore-preflight-errors SystemVerification"
+join="crictl pull sealos.hub:5000/lab-cni:v1 >/dev/null 2>&1 & $join"
 kubectl apply -f /root/lab-cni/manifests/lab-cni.yaml >/dev/null
 wait "$pulling"
 workers_and_application &
 joining=$!
-for host in "${masters[@]:1}"; do every "$host" -- join_master; done
+joins=()
+for host in "${masters[@]:1}"; do
+  every "$host" -- join_master &
+  joins+=($!)
+  [ "$host" = "${masters[-1]}" ] || await_vote "$host"
+done
+for process in "${joins[@]}"; do wait "$process"; done
 stage masters
 wait "$joining"
 stage workers

@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 
 from sealcluster.core.activities import Activity
 from sealcluster.core.errors import Fenced, SealError, StateConflict
+from sealcluster.core.journal_steps import JOIN_JOB
 from sealcluster.core.permits import Input, Permit
 from sealcluster.core.plan import Action, PhasePlan
 from sealcluster.core.ports import Progress
@@ -90,7 +91,7 @@ class Scheduler:
             if self._blocked_by_job(view, action, by_host.get(action.host, ())):
                 self.blocked.add(action.host)
                 held[action.key] = waits.for_time(f"another job on {action.host} to end", action.host)
-            elif action.type.changes_members and (other := self._change_of_members()):
+            elif action.type.changes_members and (other := self._change_of_members(action)):
                 held[action.key] = waits.etcd_change(other.host)
             elif not self.results.fail_if_futile(action, self.planner.phases[action.phase]):
                 self.running[action.queue] = action
@@ -101,9 +102,10 @@ class Scheduler:
     def _permit(self, view: ClusterView, action: Action) -> Permit:
         return self.planner.phases[action.phase].permit_of(view, action)
 
-    def _change_of_members(self) -> Action | None:
-        """Return the running action that adds or readdresses a member of etcd, if there is one."""
-        return next((action for action in self.running.values() if action.type.changes_members), None)
+    def _change_of_members(self, action: Action) -> Action | None:
+        """Return the running change of etcd's members that this one must wait for. The phase of the joins orders those itself."""
+        changes = (other for other in self.running.values() if other.type.changes_members)
+        return next((other for other in changes if not other.job == action.job == JOIN_JOB), None)
 
     async def finish(self, view: ClusterView, actions: Sequence[Action]) -> None:
         """Carry out these actions concurrently, after all others were stopped."""

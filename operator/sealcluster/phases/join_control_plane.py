@@ -1,4 +1,4 @@
-"""Join the other control-plane hosts: one at a time, and only while etcd stays healthy with one more member."""
+"""Join the other control-plane hosts: one new etcd member at a time, and only while etcd stays healthy with one more member."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
@@ -30,7 +30,7 @@ from sealcluster.rules.host_removal import (
     hosts_with_dead_members,
     member_of,
 )
-from sealcluster.rules.join import must_reset, waiting_for_cluster
+from sealcluster.rules.join import has_its_vote, has_passed_the_lock, joins_overlap, must_reset, waiting_for_cluster
 from sealcluster.rules.names import CLOSED_PORTS, JOIN_CONTROL_PLANE, JOIN_JOBS, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.preflight.network import closed_ports
 from sealcluster.rules.pull_container_images import pulled_or_failed
@@ -66,25 +66,32 @@ class JoinControlPlane(Phase):
             return PhasePlan(actions, done=done, total=total)
         candidates = [host for host in claimed if self.permit.allows(host)]
         joining = [host.name for host in missing if self._is_joining(view, host)]
-        actions = tuple(self._one_at_a_time(view, candidates, joining[0] if joining else None))
+        actions = tuple(self._one_at_a_time(view, candidates, joining))
         problems = (self._problem(view, host) for host in candidates if host.name not in joining)
         return PhasePlan(actions, tuple(filter(None, problems)), done=done, total=total)
 
-    def _one_at_a_time(self, view: ClusterView, hosts: Sequence[HostView], first: str | None) -> Iterator[Action]:
+    def _one_at_a_time(self, view: ClusterView, hosts: Sequence[HostView], joining: Sequence[str]) -> Iterator[Action]:
         """Yield each host's next action, so that only one of them changes etcd's membership at a time.
 
-        `first` is the host that is joining already. If there is none, the first host that can join gets the turn.
+        Of the hosts that are `joining`, one whose member does not vote yet has the turn. Otherwise the first host that
+        can join gets it. A removal waits until all joins have ended.
         """
+        voting = [name for name in joining if has_its_vote(view, view.hosts[name])]
+        first = next((name for name in joining if name not in voting), None)
+        finishing = tuple(joining) if joins_overlap(view) else ()
         lock_holder = unreachable_holder(view)
         removing = next((host.name for host in view.hosts.values() if _is_removing_member(view, host)), None)
         for host in hosts:
             kind, waiting_for = self._next_step(view, host)
-            watch = (host.name, *(member.name for member in view.joined_control_plane))
-            needs_a_turn = not waiting_for and kind is not RESET
+            watch = (host.name, *(member.name for member in view.joined_control_plane), *finishing)
+            needs_a_turn = not waiting_for and kind is not RESET and host.name not in voting
             if needs_a_turn:
                 if first is not None and first != host.name:
                     waiting_for = waits.for_step(f"{first} to join", self.name, first)
-                    watch = ()  # the end of that join is observed anyway
+                    watch = finishing  # the end of a join is observed anyway, but its vote is not
+                elif kind is DROP and voting:
+                    waiting_for = waits.for_step(f"{voting[0]} to join", self.name, voting[0])
+                    watch = finishing
                 elif lock_holder:
                     waiting_for = waiting_for_holder(lock_holder)
                     watch = ()
@@ -201,13 +208,15 @@ class JoinControlPlane(Phase):
             await ensure_no_etcd_job(context, host)
             await remove_member(context, view, host, on=action.host)
         else:
-            async with etcd_lock(context, host.name):
+            async with etcd_lock(context, host.name, take=not has_passed_the_lock(view, host)):
                 await join(context, view, host)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
         """Return the hosts to observe again: the action's, and all members of etcd, which all see the change."""
-        members = (host.name for host in view().joined_control_plane)
-        return {action.host, action.subject or action.host, *members}
+        now = view()
+        members = (host.name for host in now.joined_control_plane)
+        joining = (host.name for host in now.control_plane if running_job(host, JOIN_JOB))
+        return {action.host, action.subject or action.host, *members, *joining}
 
 
 def _api_server_wait(view: ClusterView) -> Wait | None:

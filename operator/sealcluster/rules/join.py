@@ -1,6 +1,7 @@
 """Decides when a host may join, and whether it must be reset first."""
 
 from sealcluster.core.host_view import HostView
+from sealcluster.core.images import version_numbers
 from sealcluster.core.journal_steps import JOIN_JOB, RESET_JOB
 from sealcluster.core.plan import Stops
 from sealcluster.core.view import ClusterView
@@ -10,6 +11,28 @@ from sealcluster.rules.certificates import closed_to_joins, hosts_with_old_autho
 from sealcluster.rules.disruption import reason_not_to_disrupt, third_member
 from sealcluster.rules.names import running_job
 from sealcluster.rules.removal_guards import outdated_until_replaced
+
+OVERLAP_VERSION = (1, 33)
+"""From this version on, kubeadm adds the etcd member early in a join, and spends the rest of it waiting for the static pods."""
+
+
+def joins_overlap(view: ClusterView) -> bool:
+    """Return whether the next control-plane host may begin its join before the last one has ended."""
+    return version_numbers(view.version) >= OVERLAP_VERSION
+
+
+def has_its_vote(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host's running join has made a healthy voter, so that the rest of it changes no member."""
+    etcd = host.facts.etcd if host.facts else None
+    if etcd is None or not running_job(host, JOIN_JOB) or not joins_overlap(view):
+        return False
+    return etcd.healthy and any(member.id == etcd.member_id and not member.learner for member in etcd.members)
+
+
+def has_passed_the_lock(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host's join still runs, but the lock on etcd's members belongs to the next host or may be about to."""
+    is_held_by_another = view.state.changing not in ("", host.name)
+    return has_its_vote(view, host) or (is_held_by_another and bool(running_job(host, JOIN_JOB)))
 
 
 def must_reset(host: HostView) -> bool:

@@ -10,6 +10,8 @@ import pytest
 
 from sim.creation.test_regressions import job_runs
 from sim.simulate import cluster, simulate
+from simulator.model import kubeadm
+from simulator.model.execution import Failed
 
 MOMENTS = range(32) if os.environ.get("SEALCLUSTER_EVERY_EFFECT") else (4, 18, 21)
 
@@ -26,4 +28,38 @@ def test_a_second_master_that_loses_power_in_its_join_comes_back_and_joins(secon
         await sim.settled()
         assert sim.voters() == ["m1", "m2", "m3"]
 
+    simulate(cluster("m1", "m2", "m3"), tell, seed=21)
+
+
+@pytest.mark.parametrize("event", ["nothing", "failure", "power cut"])
+@pytest.mark.parametrize("new_operator", [False, True])
+def test_the_next_host_begins_once_the_last_member_votes(monkeypatch, event, new_operator):
+    """The first join does not end before the second has begun. The model objects if two hosts change members at a time."""
+    join, joining, seen = kubeadm._join_control_plane, [], []
+
+    async def held(run, config, kube):
+        joining.append(run.machine)
+        is_first = len(joining) == 1
+        await join(run, config, kube)
+        if is_first:
+            await run.until(300, "the next join", lambda: bool(seen))
+            if event == "failure":
+                raise Failed(1, "error execution phase wait-control-plane")
+
+    async def tell(sim):
+        await sim.until("two joins", lambda: len(joining) == 2)
+        assert [run.key[0] for run in joining[0].jobs.running()] == ["kubeadm-join"]
+        assert sim.voters() == ["m1", joining[0].name]
+        if new_operator:
+            await sim.restart()
+            await asyncio.sleep(3)
+        seen.append(event)
+        if event == "power cut":
+            sim.model.power_off(joining[0])
+            await asyncio.sleep(200)
+            sim.model.power_on(joining[0])
+        await sim.settled()
+        assert sim.voters() == ["m1", "m2", "m3"]
+
+    monkeypatch.setattr(kubeadm, "_join_control_plane", held)
     simulate(cluster("m1", "m2", "m3"), tell, seed=21)

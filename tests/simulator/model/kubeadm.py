@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import copy
 import hashlib
 
@@ -334,12 +335,15 @@ async def _register_later(run: Execution, node: configs.NodeConfig, kube: ModelK
 
 async def _join_control_plane(run: Execution, config: configs.JoinConfig, kube: ModelKube) -> None:
     """Join the control plane. The new etcd member starts as a learner and is then promoted. Members join one at a time."""
-    with run.model.changing_members(kube, run.machine.name):
+    with contextlib.ExitStack() as turn:
+        turn.enter_context(run.model.changing_members(kube, run.machine.name))
         write_kubeconfig(run, ADMIN_CONF, kube)
         write_manifests(run, kube)
         await register(run, config, kube)
         member = await _add_member(run, config, kube)
         await _start_member(run, kube, member)
+        if version_numbers(kube.version) >= (1, 33):
+            turn.close()
         await run.until(
             CONTROL_PLANE_TIMEOUT, "waiting for the new API server", lambda: run.model.control_planes.api_up(run.machine, kube, run.now)
         )

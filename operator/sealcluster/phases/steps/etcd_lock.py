@@ -23,9 +23,13 @@ from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, member_of
 
 
 @contextlib.asynccontextmanager
-async def etcd_lock(context: Context, host: str) -> AsyncIterator[None]:
-    """Hold the lock while a change runs on this host. Unlock it only when the change was seen to succeed or to fail."""
-    await context.executor.update_state(lambda state: replace(state, changing=host))
+async def etcd_lock(context: Context, host: str, *, take: bool = True) -> AsyncIterator[None]:
+    """Hold the lock while a change runs on this host. Unlock it only when the change was seen to succeed or to fail.
+
+    Without `take`, the lock is only given up, if the host still has it.
+    """
+    if take:
+        await context.executor.update_state(lambda state: replace(state, changing=host))
     try:
         yield
     except JobFailed:
