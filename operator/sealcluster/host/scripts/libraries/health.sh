@@ -16,7 +16,7 @@ test_disks() {
 	done
 	[ -e "$S/owner" ] || return 0
 	# After an error, XFS and newer versions of ext4 refuse writes but stay mounted as writable. This opens a file and writes nothing.
-	case $(LC_ALL=C timeout 3 dd if=/dev/null of="$S/owner" conv=nocreat,notrunc 2>&1) in
+	case $(LC_ALL=C exec timeout 3 dd if=/dev/null of="$S/owner" conv=nocreat,notrunc 2>&1) in
 	*'Read-only file system'* | *'Input/output error'*) echo /var/lib/sealcluster ;;
 	esac
 }
@@ -88,7 +88,7 @@ test_static_pods() {
 		fi
 	done
 	section own-elections
-	(cd "$R/etc/kubernetes/manifests" && grep -l -E -e '^[^#]*--leader-elect(=[fF0]|-resource-name)' kube-*.yaml)
+	(cd "$R/etc/kubernetes/manifests" && exec grep -l -E -e '^[^#]*--leader-elect(=[fF0]|-resource-name)' kube-*.yaml)
 }
 
 # show_container <seconds> <id> <title>...: its name, restarts, exit code and the runtime's message, then why it ended, else its last lines.

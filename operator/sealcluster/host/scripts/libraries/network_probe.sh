@@ -5,36 +5,47 @@
 # The network namespace in which probes start; empty for the host's own.
 netns=''
 
-# tcp_answers <address> <port> <pattern>: does the result of a connection match? The kernel repeats a lost SYN within the time limit.
+# tcp_answers <address> <port> [or-refuses]: is a connection accepted? The kernel repeats a lost SYN within the time limit.
 tcp_answers() {
 	# shellcheck disable=SC2016 # bash expands them, not this shell
-	LC_ALL=C timeout 2 ${netns:+nsenter "--net=$netns"} bash -c 'exec 3<>"/dev/tcp/$0/$1" && echo open' "$1" "$2" 2>&1 | grep -q -E "$3"
+	said=$(LC_ALL=C exec timeout 2 ${netns:+nsenter "--net=$netns"} bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$1" "$2" 2>&1) && return
+	[ -n "${3-}" ] && is_refusal "$said"
+}
+
+is_refusal() {
+	[ "${1#*Connection refused}" != "$1" ]
+}
+
+# value_of <name> <output of ip>: sets `value` to the word after the first such name.
+value_of() {
+	value=''
+	case $2 in *" $1 "*) value=${2#*" $1 "} && value=${value#lock } && value=${value%%[[:space:]]*} ;; esac
 }
 
 # udp_refused <address> <bytes>: does one datagram of this size bring back "port unreachable"? That proves that it has arrived.
 # Only the wait for the answer has a time limit: on an overloaded host, starting the programs can take longer than that.
 udp_refused() {
 	# shellcheck disable=SC2016 # bash expands them, not this shell
-	LC_ALL=C bash -c 'exec 3<>"/dev/udp/$0/9" && dd if=/dev/zero bs="$1" count=1 >&3 && read -r -t 1.2 -n 1 <&3' "$1" "$2" 2>&1 |
-		grep -q 'Connection refused'
+	is_refusal "$(LC_ALL=C exec bash -c 'exec 3<>"/dev/udp/$0/9" && dd if=/dev/zero bs="$1" count=1 >&3 && read -r -t 1.2 -n 1 <&3' "$1" "$2" 2>&1)"
 }
 
 # probe_pod <address>. A refusal is an answer too, so the closed port 9 needs no server and fills no log.
 probe_pod() {
-	route=$(ip -4 route get fibmatch "$1" 2>/dev/null)
+	route=$(exec ip -4 route get fibmatch "$1" 2>/dev/null)
 	case $route in
 	'' | default*) # outside of the cluster, the address may be somebody else's
 		echo unrouted
 		return
 		;;
 	esac
-	if ! tcp_answers "$1" 9 '^open$|Connection refused'; then
+	if ! tcp_answers "$1" 9 or-refuses; then
 		echo silent
 		return
 	fi
-	mtu=$(printf '%s\n' "$route" | sed -n 's/.* mtu \(lock \)\{0,1\}\([0-9]*\).*/\2/p' | head -n 1)
-	device=$(printf '%s\n' "$route" | sed -n 's/.* dev \([^ ]*\).*/\1/p' | head -n 1)
-	[ -n "$mtu" ] || mtu=$(ip -o link show dev "$device" 2>/dev/null | sed -n 's/.* mtu \([0-9]*\).*/\1/p')
+	value_of dev "$route" && device=$value
+	value_of mtu "$route"
+	[ -n "$value" ] || value_of mtu "$(exec ip -o link show dev "$device" 2>/dev/null)"
+	mtu=$value
 	number "$mtu" || mtu=576
 	# Kernels send one "port unreachable" a second, and firewalls may drop them all. So only an answer to a small datagram, after two
 	# large ones without any, shows that size is the cause. 28 bytes are the headers.
@@ -47,7 +58,7 @@ probe_pod() {
 
 # probe_service <address>. Each attempt may lead to another API server, and one of them may be restarting.
 probe_service() {
-	if tcp_answers "$1" 443 '^open$' || tcp_answers "$1" 443 '^open$'; then echo answered; else echo silent; fi
+	if tcp_answers "$1" 443 || tcp_answers "$1" 443; then echo answered; else echo silent; fi
 }
 
 # ask_dns <address> <bytes of the query as decimal numbers>: prints 1 for an answer with an address, 0 for another one, and nothing without any.
@@ -58,7 +69,9 @@ ask_dns() {
 	header=$(LC_ALL=C ${netns:+nsenter "--net=$netns"} bash -c \
 		'exec 3<>"/dev/udp/$0/53" && awk -v query="$1" "$2" >&3 && timeout 1.2 dd bs=512 count=1 <&3' "$1" "$2" "$send" 2>/dev/null | od -A n -t u1 -N 8)
 	# The low half of the fourth byte is the error code. The seventh and the eighth count the answers.
-	printf '%s\n' "$header" | awk 'NF == 8 { print ($4 % 16 == 0 && $7 + $8 > 0) }'
+	# shellcheck disable=SC2086 # the bytes are words
+	set -- $header
+	[ $# -ne 8 ] || echo $(($4 % 16 == 0 && $7 + $8 > 0))
 }
 
 # probe_dns <address> <query>
@@ -77,8 +90,8 @@ probe_dns() {
 probe_from_pods() {
 	for netns in $senders; do
 		case $1 in
-		pod) tcp_answers "$2" 9 '^open$|Connection refused' ;;
-		service) tcp_answers "$2" 443 '^open$|Connection refused' ;;
+		pod) tcp_answers "$2" 9 or-refuses ;;
+		service) tcp_answers "$2" 443 or-refuses ;;
 		dns) [ -n "$(ask_dns "$2" "$3")" ] ;;
 		esac && echo answered && return
 	done

@@ -34,7 +34,7 @@ write_next_to_targets() {
 	while read -r mode number path; do
 		target=$1$path
 		if [ -L "$target" ]; then target=$(readlink -f "$target"); fi
-		if cmp -s "in/files/$number" "$target" 2>/dev/null && [ "$(stat -c %04a "$target")" = "$mode" ]; then continue; fi
+		if [ -e "$target" ] && cmp -s "in/files/$number" "$target" 2>/dev/null && [ "$(stat -c %04a "$target")" = "$mode" ]; then continue; fi
 		dir=${target%/*}
 		[ -d "$dir" ] || mkdir -p "$dir" || return 1
 		[ "$dir" = "$cleaned_dir" ] || remove_orphans "$dir"
@@ -57,7 +57,7 @@ keep_replaced_key() {
 
 move_into_place() {
 	[ -s in/moves ] || return 0
-	tr '\n' '\000' <in/written | xargs -0 sync || return 1
+	xargs -d '\n' sync <in/written || return 1
 	while read -r number target; do
 		keep_replaced_key "$target" || return 1
 		mv -f "${target%/*}/.sealcluster.$$.$number" "$target" || return 1

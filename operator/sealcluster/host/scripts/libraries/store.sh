@@ -28,7 +28,7 @@ store_verified() {
 # digest_of <file>: prints the SHA-256 digest of its content. openssl uses the processor's instructions for that. Debian's sha256sum does not, and
 # takes five times as long.
 digest_of() {
-	hash=$(openssl dgst -sha256 -r <"$1" 2>/dev/null) || hash=$(sha256sum <"$1") || return 1
+	hash=$(exec 2>/dev/null && exec openssl dgst -sha256 -r <"$1") || hash=$(sha256sum <"$1") || return 1
 	printf '%s\n' "${hash%% *}"
 }
 

@@ -3,6 +3,7 @@
 # Inputs: server in/ca in/complete in/certificates in/certificates.list
 requests=$S/requests
 etc=$R/etc/kubernetes
+ca=$(cat in/ca) complete=$(cat in/complete)
 remember_kubeconfig
 
 # put <new> <file>: moves the new file into place, or deletes it on failure because it may contain a key.
@@ -23,11 +24,11 @@ while read -r number name; do
 		if ! [ -s "$base" ] || ! grep -q 'client-key-data:' "$base"; then base=$requests/$name; fi
 		[ -s "$base" ] || fail "completing $name: the host has neither this file nor a request for it" 66
 		new=$etc/.$name.new
-		rm -f "$new"
+		[ ! -e "$new" ] || rm -f "$new"
 		# The file contains a private key, so it must never be readable by others.
 		(
 			umask 077
-			awk -v ca="$(cat in/ca)" -v certificate="$(cat "in/certificates/$number")" -v server="$server" "$(cat in/complete)" <"$base" >"$new"
+			awk -v ca="$ca" -v certificate="$(cat "in/certificates/$number")" -v server="$server" "$complete" <"$base" >"$new"
 		) || give_up "$new" "completing $name: it does not have kubeadm's format, or the disk is full: $(disk_usage "$etc")"
 		put "$new" "$etc/$name"
 		rm -f "$requests/$name"
@@ -36,7 +37,7 @@ while read -r number name; do
 	*)
 		crt=$etc/pki/$name.crt
 		key=$etc/pki/$name.key
-		mkdir -p "${crt%/*}"
+		[ -d "${crt%/*}" ] || mkdir -p "${crt%/*}"
 		if ! [ -s "$key" ]; then
 			[ -s "$requests/pki/$name.key" ] || fail "installing certificate $name: its key is not on the host" 66
 			cp "$requests/pki/$name.key" "$key.new" && chmod 600 "$key.new" || give_up "$key.new" "installing $key: the disk may be full"

@@ -7,8 +7,11 @@
 # Inputs: IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
 section date
 date +%s.%N
+newline='
+'
 
 # show <title> <file of one line>. Hosts are observed after every action, so this script starts as few processes as it can.
+# For the same reason, the last command of a subshell has `exec`.
 show() {
 	line=''
 	[ -r "$2" ] && IFS= read -r line <"$2"
@@ -46,7 +49,7 @@ else
 	awk '/32 host LOCAL/ { print "fib", last } { last = $2 }' /proc/net/fib_trie
 fi
 section listening
-listening=$(awk '$4 == "0A" { n = split($2, a, ":"); print a[n] }' "$R/proc/net/tcp" "$R/proc/net/tcp6" 2>/dev/null)
+listening=$(exec awk '$4 == "0A" { n = split($2, a, ":"); print a[n] }' "$R/proc/net/tcp" "$R/proc/net/tcp6" 2>/dev/null)
 printf '%s\n' "$listening"
 section resolv
 # With systemd-resolved, the first file only names a local stub. kubelet gives pods the second one.
@@ -78,11 +81,11 @@ for f in "$R"/etc/kubernetes/manifests/*; do
 	[ -f "$f" ] && printf '%s\n' "${f##*/}"
 done
 section pod-images
-(cd "$R/etc/kubernetes/manifests" && grep -H -m 1 '^ *image: ' ./*.yaml) 2>/dev/null
+[ -d "$R/etc/kubernetes/manifests" ] && (cd "$R/etc/kubernetes/manifests" && exec grep -H -m 1 '^ *image: ' ./*.yaml) 2>/dev/null
 
 section static-pods
 [ -d "$S/manifests" ] &&
-	(cd "${R:-/}" && sha256sum etc/kubernetes/manifests/*.yaml var/lib/sealcluster/manifests/*.yaml var/lib/sealcluster/manifests/healthy/*.yaml) 2>/dev/null
+	(cd "${R:-/}" && exec sha256sum etc/kubernetes/manifests/*.yaml var/lib/sealcluster/manifests/*.yaml var/lib/sealcluster/manifests/healthy/*.yaml) 2>/dev/null
 
 section kubelet-server
 [ -e "$R/etc/kubernetes/kubelet.conf" ] && sed -n 's/^ *server: //p' "$R/etc/kubernetes/kubelet.conf" 2>/dev/null
@@ -127,10 +130,11 @@ for f in "$S/kubelet-former/config.yaml" "$R/var/lib/kubelet/config.yaml"; do
 	break
 done
 section journal
-if [ -r "$S/journal" ]; then
-	latest_entries
-fi
+entries=''
+[ ! -r "$S/journal" ] || entries=$(latest_entries exec)
+printf '%s\n' "$entries"
 section jobs
+running=''
 for d in "$S"/jobs/*/; do
 	d=${d%/}
 	read -r line <"$d/id" || continue
@@ -138,6 +142,7 @@ for d in "$S"/jobs/*/; do
 		printf 'ended %s %s\n' "$line" "$result"
 	elif { ! [ -e "$d/began" ] && ! flock -n "$S/lock" true; } || job_lives "$d"; then # whoever starts a job holds the host's lock
 		printf 'running %s\n' "$line"
+		running="$running $line"
 	elif read -r result <"$d/rc"; then # it has ended meanwhile
 		printf 'ended %s %s\n' "$line" "$result"
 	else
@@ -156,22 +161,26 @@ section moved-tags
 if [ -d "$S/registry/deliveries" ]; then
 	# Half a list would make a delivery look unused, so it is printed whole or not at all.
 	section deliveries
-	listed=$(cd "$S/registry/deliveries" && awk 'FNR == 1 { print FILENAME }
+	listed=$(cd "$S/registry/deliveries" && exec awk 'FNR == 1 { print FILENAME }
 		/\/(current|revisions\/sha256\/[^\/]*)\/link$/ { sub(/^docker\/registry\/v2\/repositories\//, ""); print }' ./* 2>/dev/null) &&
 		printf '%s\n' "$listed"
 	section unneeded
-	cat "$S/registry/unneeded" 2>/dev/null
+	[ -s "$S/registry/unneeded" ] && cat "$S/registry/unneeded" 2>/dev/null
 fi
 section managed
-[ -r "$S/managed" ] && cat "$S/managed"
+managed=''
+[ ! -r "$S/managed" ] || managed=$(exec cat "$S/managed")
+printf '%s\n' "$managed"
 section digests
-{
-	[ -r "$S/managed" ] && cut -c 68- "$S/managed"
-	[ -n "$FILES" ] && printf '%s\n' "$FILES"
-	for f in "$R"/etc/kubernetes/pki/api-server/*.yaml; do
-		[ -f "$f" ] && printf '%s\n' "${f#"$R"/}"
-	done
-} | (cd "${R:-/}" && tr '\n' '\000' | xargs -0 -r sha256sum 2>/dev/null)
+# shellcheck disable=SC2086 # the lists are lines
+(
+	cd "${R:-/}" || exit
+	set -- etc/kubernetes/pki/api-server/*.yaml
+	set -f
+	IFS=$newline paths=$FILES
+	for line in $managed; do paths=$paths$newline${line#*/}; done
+	exec sha256sum -- $paths "$@"
+) 2>/dev/null
 
 # `systemctl show` would also tell which units exist, but systemd then sends all their properties, which takes three times as long.
 set --
@@ -181,13 +190,15 @@ done
 states=''
 if [ $# -gt 0 ] && [ -d "$R/run/systemd/system" ]; then
 	section units
-	states=$(systemctl is-active "$@" 2>/dev/null)
+	states=$(exec systemctl is-active "$@" 2>/dev/null)
 	printf '%s\n' "$*" "$states"
 fi
 
 test_disks 2>/dev/null
-# Until kubeadm has set up the kubelet, it fails by design.
-if [ -e "$R/var/lib/kubelet/kubeadm-flags.env" ]; then
+# Until kubeadm has set up the kubelet, it fails by design. A join watches the static pods itself.
+[ -e "$R/var/lib/kubelet/kubeadm-flags.env" ] && is_node=1 || is_node=''
+case "$entries|$running" in *' started kubeadm-join '*'|'*' kubeadm-join '*) is_node='' ;; esac
+if [ -n "$is_node" ]; then
 	test_units "$states" "$@"
 	test_runtime
 	test_kubelet
@@ -196,7 +207,7 @@ if [ -e "$R/var/lib/kubelet/kubeadm-flags.env" ]; then
 fi 2>/dev/null
 [ -z "$REGISTRY" ] || has_images "$R$REGISTRY/docker/registry/v2" || section registry-empty
 
-if [ -n "$IMAGE_SETTINGS" ] && [ -e "$R/var/lib/kubelet/kubeadm-flags.env" ]; then
+if [ -n "$IMAGE_SETTINGS" ] && [ -n "$is_node" ]; then
 	describe_content "$IMAGE_SOURCES" "$IMAGE_TEXTS" "$IMAGE_SETTINGS" "$IMAGE_NAMES" "$IMAGE_MODULES" 2>/dev/null
 fi
 
@@ -213,7 +224,7 @@ if [ -n "$PROBE" ]; then
 	replies=$(printf '%s\n' "$PROBE" | { # <address> <port> [static pod that must be there]
 		while read -r address port manifest; do
 			[ -z "$manifest" ] || [ -e "$R/etc/kubernetes/manifests/$manifest" ] || continue
-			case $(LC_ALL=C timeout 2 bash -c 'exec 3<>"/dev/tcp/$0/$1" && echo open' "$address" "$port" 2>&1) in
+			case $(exec timeout 2 bash -c 'exec 3<>"/dev/tcp/$0/$1" && echo open' "$address" "$port" 2>&1) in
 			open) printf '%s %s\n' "$address" "$port" ;;
 			*'Connection refused'*) printf '%s %s refused\n' "$address" "$port" ;;
 			esac &
@@ -221,10 +232,10 @@ if [ -n "$PROBE" ]; then
 		wait
 	})
 	printf '%s\n' "$replies"
-	# The newest container of a load balancer that does not answer, and its last lines.
-	printf '%s\n' "$PROBE" | while read -r address port manifest; do
+	# The newest container of a load balancer that does not answer, and its last lines. Load balancers end the list.
+	[ "${PROBE%.yaml}" = "$PROBE" ] || printf '%s\n' "$PROBE" | while read -r address port manifest; do
 		[ -n "$manifest" ] && [ -e "$R/etc/kubernetes/manifests/$manifest" ] || continue
-		! printf '%s\n' "$replies" | grep -q -x -F "$address $port" || continue
+		case $newline$replies$newline in *"$newline$address $port$newline"*) continue ;; esac
 		pod=$(timeout 3 crictl pods -q --state ready --label "component=${manifest%.yaml}" | head -n 1)
 		[ -n "$pod" ] && container=$(timeout 3 crictl ps -a -q --pod "$pod" | head -n 1) && [ -n "$container" ] || continue
 		show_container 3 "$container" balancer-container
@@ -291,7 +302,7 @@ fi
 
 if [ -n "$WANT_ETCD" ]; then
 	section etcd-flags
-	grep -e '^[^#]*--quota-backend-bytes=' "$R/etc/kubernetes/manifests/etcd.yaml" 2>/dev/null
+	[ -e "$R/etc/kubernetes/manifests/etcd.yaml" ] && grep -e '^[^#]*--quota-backend-bytes=' "$R/etc/kubernetes/manifests/etcd.yaml" 2>/dev/null
 	show etcd-divergence "$S/etcd-divergence"
 	section etcd-peer
 	for f in "$R/etc/kubernetes/manifests/etcd.yaml" "$S/restore/etcd.yaml"; do
