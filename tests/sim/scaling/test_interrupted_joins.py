@@ -37,9 +37,13 @@ def test_the_next_host_begins_once_the_last_member_votes(monkeypatch, event, new
     """The first join does not end before the second has begun. The model objects if two hosts change members at a time."""
     join, joining, seen = kubeadm._join_control_plane, [], []
 
+    both_join = asyncio.Event()
+
     async def held(run, config, kube):
         joining.append(run.machine)
         is_first = len(joining) == 1
+        if not is_first:
+            both_join.set()
         await join(run, config, kube)
         if is_first:
             await run.until(300, "the next join", lambda: bool(seen))
@@ -47,11 +51,12 @@ def test_the_next_host_begins_once_the_last_member_votes(monkeypatch, event, new
                 raise Failed(1, "error execution phase wait-control-plane")
 
     async def tell(sim):
-        await sim.until("two joins", lambda: len(joining) == 2)
+        await both_join.wait()
         assert [run.key[0] for run in joining[0].jobs.running()] == ["kubeadm-join"]
         assert sim.voters() == ["m1", joining[0].name]
         if new_operator:
-            await sim.restart()
+            await sim.operators[-1].kill()
+            sim.start()
             await asyncio.sleep(3)
         seen.append(event)
         if event == "power cut":

@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import copy
 import hashlib
+from collections.abc import Iterator
 
 from sealcluster.core.images import version_numbers
 from sealcluster.core.ops import FILES_REFUSED, KubeadmConfigure, KubeadmInit, KubeadmJoin, KubeadmReset, KubeadmUpgrade, PullImages
@@ -463,13 +464,25 @@ async def configure(run: Execution, op: KubeadmConfigure) -> None:
     await run.spend(0.3)
     if op.config:
         await _tune_etcd(run, _stored_etcd_flags(kube))
-        _write_manifest(machine, kube, "kube-apiserver.yaml", kube.version)
-        await run.until(CONTROL_PLANE_TIMEOUT, "waiting for the new API server", lambda: planes.api_up(machine, kube, run.now))
-        machine.healthy_manifests = {}
-        copy_manifests(machine)
+        with _replacing_api_server(machine):
+            _write_manifest(machine, kube, "kube-apiserver.yaml", kube.version)
+            await run.until(CONTROL_PLANE_TIMEOUT, "waiting for the new API server", lambda: planes.api_up(machine, kube, run.now))
         api_server_files.remove_unused(machine)
     kubelet.write_config(machine, kube)
     await kubelet.end_change(run, kube)
+
+
+@contextlib.contextmanager
+def _replacing_api_server(machine: Machine) -> Iterator[None]:
+    """Put the former manifest back if the block fails, and renew the copies if it succeeds."""
+    former = machine.files.read(api_server_files.MANIFEST) or b""
+    try:
+        yield
+    except Failed:
+        machine.files.write(api_server_files.MANIFEST, former, 0o600)
+        raise
+    machine.healthy_manifests = {}
+    copy_manifests(machine)
 
 
 async def _try_settings(run: Execution, kube: ModelKube, config: bytes) -> None:
@@ -511,7 +524,11 @@ async def _tune_etcd(run: Execution, flags: dict[str, str]) -> None:
         await come_back(run, 90.0)
         kubelet.cancel_change(machine)
         raise Failed(FILES_REFUSED, f"etcd keeps crashing (exit code 1): {refusal}")
-    await come_back(run)
+    try:
+        await come_back(run)
+    except Failed:
+        etcd_tuning.keep_copy(machine)
+        raise
     etcd_tuning.keep_copy(machine)
 
 
@@ -524,10 +541,12 @@ async def _try_files(run: Execution, kube: ModelKube, config: bytes) -> None:
     if staged == former:
         return
     leave(run, etcd=False)
-    machine.files.write(api_server_files.MANIFEST, staged, 0o600)
     if not staged.endswith(API_SERVER_CRASHES):
-        await come_back(run)
+        with _replacing_api_server(machine):
+            machine.files.write(api_server_files.MANIFEST, staged, 0o600)
+            await come_back(run)
         return
+    machine.files.write(api_server_files.MANIFEST, staged, 0o600)
     machine.units.start("kubelet", run.now)
     await run.spend(1.0)
     machine.files.write(api_server_files.MANIFEST, former, 0o600)

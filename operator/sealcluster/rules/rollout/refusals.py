@@ -9,6 +9,8 @@ from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 
 _SHARED_KUBELET_SETTINGS = "spec.kubeadm.kubelet"
+_STOPPED = 124
+"""The lowest exit code of a job that its time limit or a signal has ended."""
 _JUST_STARTED = 120.0
 """Seconds for which an operator counts as new. Its own retry of a refusal comes later."""
 
@@ -35,9 +37,9 @@ def has_refused_predecessor(view: ClusterView, host: HostView) -> bool:
 
 
 def settings_half_applied(host: HostView) -> bool:
-    """Return True if the latest job of settings has neither succeeded nor put the former ones back. What it wrote may look like an edit."""
+    """Return True if the latest job of settings was stopped before its end. Only then can what it wrote look like an edit."""
     entry = host.last_run(SETTINGS_JOB)
-    return entry is not None and entry.state != "done" and entry.rc not in (FILES_REFUSED, KUBELET_REFUSED)
+    return entry is not None and (entry.state == "started" or (entry.rc or 0) >= _STOPPED)
 
 
 def has_tried_settings(view: ClusterView, host: HostView) -> bool:

@@ -145,6 +145,7 @@ replace_static_pods() {
 }
 
 # upgrade_by_stages <argument>...: as upgrade_offline. If kubeadm cannot write the manifests ahead, it replaces the pods itself, or says what is wrong.
+# Sets `pods_replaced` once the staged pods run.
 upgrade_by_stages() {
 	[ -e "$pod_manifests/kube-apiserver.yaml" ] || {
 		upgrade_offline "$@"
@@ -152,6 +153,7 @@ upgrade_by_stages() {
 	}
 	if stage_static_pods "${version-}" && { [ "$1" != apply ] || upgrade_offline "$@" --dry-run >in/checks 2>&1; }; then
 		replace_static_pods || exit
+		pods_replaced=1
 		# The checks have passed. One of them starts a pod, and its result is ignored.
 		[ "$1" != apply ] || skipped_phases=preflight
 		upgrade_offline "$@" --etcd-upgrade=false

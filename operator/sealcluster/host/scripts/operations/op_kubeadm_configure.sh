@@ -7,6 +7,11 @@ without_kube_proxy() {
 	grep -q -E '^ *- addon(/kube-proxy)?$' in/config || grep -A 1 '^proxy:' in/config | grep -q 'disabled: true' || lacks daemonset kube-proxy
 }
 
+# The copies tell our manifests from edited ones. So they follow every replacement of the pods, even if the job fails later.
+renew_copies() {
+	rm -rf "$S/manifests/healthy" && keep_manifests || fail "changing settings: copying the static pod manifests failed"
+}
+
 # Starts this host's static pods with the new files and flags before the cluster stores anything. So no host that joins or is upgraded gets refused ones.
 # A configuration that cannot be staged is left to kubeadm, which says what is wrong.
 try_api_files() {
@@ -17,7 +22,10 @@ try_api_files() {
 	replaced=$?
 	rm -f "$S/on-trial"
 	[ -z "$tried" ] || keep_etcd_manifest
-	[ "$replaced" != 0 ] || return 0
+	if [ "$replaced" = 0 ]; then
+		renew_copies
+		return
+	fi
 	await_restart
 	remove_unused_api_files
 	[ "${crashed:-kube-apiserver}" = kube-apiserver ] || [ "$crashed" = "$tried" ] || exit 1
@@ -64,9 +72,14 @@ if [ -s in/config ]; then
 	without_kube_proxy || as_node "$kubeadm" init phase addon kube-proxy --config in/config || exit
 fi
 # Reads the documents that are stored in the cluster, and changes only what differs.
-upgrade_by_stages node || exit
+pods_replaced=''
+upgrade_by_stages node || {
+	failure=$?
+	[ -z "$pods_replaced" ] || renew_copies
+	exit "$failure"
+}
 if [ -s in/config ]; then
-	rm -rf "$S/manifests/healthy" && keep_manifests || fail "changing settings: copying the static pod manifests failed"
+	renew_copies
 	delete_stored_api_files_except in/config
 	remove_unused_api_files
 fi

@@ -53,7 +53,9 @@ await_balancer() {
 		sleep 0.5
 		timeout 1 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$own_address" "$api_port" 2>/dev/null && address=$own_address && break
 	done
-	point_api_at "$api_name" "$address" && cp "$S/hosts/in/block" in/block && update_pod_copies || fail "$cannot_write_hosts"
+	point_api_at "$api_name" "$address" || fail "$cannot_write_hosts"
+	# A pod may end meanwhile, and one that keeps its copy still has the load balancer's address. Neither is a reason to undo the join.
+	cp "$S/hosts/in/block" in/block && update_pod_copies || printf 'not every pod got the new /etc/hosts\n'
 }
 
 relay_address=127.0.0.2
