@@ -27,6 +27,10 @@ class ReturnedFacts:
     facts: HostFacts
     not_before: float
 
+    def answers(self, query: FactsQuery, *, since: float) -> bool:
+        """Return True if these are the facts for this query, and are no older than an observation that began at `since`."""
+        return self.query == query and self.not_before >= since
+
 
 @dataclass(slots=True)
 class Observation:

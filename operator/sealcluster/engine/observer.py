@@ -244,8 +244,7 @@ class Observer(Knowledge):
         The host is not asked if a job has just `returned` the answer to the same query, and no observation may be newer.
         """
         observation = self.observations.setdefault(name, Observation())
-        if returned is not None and returned.not_before < observation.observed_at:
-            returned = None
+        last_began = observation.observed_at
         observation.started += 1
         number = observation.started
         now = monotonic()
@@ -275,9 +274,8 @@ class Observer(Knowledge):
                 probe = self.network.probe_for(name, began)
                 query = facts_query(self, name, probe.query if probe else None)
                 is_same_endpoint = observation.facts_from == (reach.address, reach.port)
-                if returned is not None and returned.query == query and is_same_endpoint:
-                    facts = returned.facts
-                    now = returned.not_before
+                if returned is not None and is_same_endpoint and returned.answers(query, since=last_began):
+                    facts, now = returned.facts, returned.not_before
                     connection = None  # it has shown no key this time
                 else:
                     facts = await connection.facts(query)
@@ -287,10 +285,7 @@ class Observer(Knowledge):
             return
         finally:
             if reach is not None and connection is not None:
-                if connection.host_key:
-                    observation.host_key = connection.host_key
-                    observation.host_key_from = (reach.address, reach.port)
-                self.first_keys.learn(reach, connection.host_key, connection.bastion_keys, claimed=entry is not None)
+                self._note_keys(observation, reach, connection, claimed=entry is not None)
         if number < observation.finished:
             return  # an observation that began later was faster
         observation.finished = number
@@ -299,8 +294,14 @@ class Observer(Knowledge):
         self._record_facts(observation, observation.with_pod_test(facts, now, is_tested=query.pod), reach, now)
         self._track_health(name, observation, now, is_first_test=is_first_test)
         check_host_certificates(self, name, observation)
-        if facts.owner is not None and facts.owner.cluster_id == self.state.cluster_id:
-            await self._catch_up(name, facts, observation.host_key)
+        await self._catch_up(name, facts, observation.host_key)
+
+    def _note_keys(self, observation: Observation, reach: HostTarget, connection: HostPort, *, claimed: bool) -> None:
+        """Note the keys that the host and its jump hosts have shown, even if the login has failed."""
+        if connection.host_key:
+            observation.host_key = connection.host_key
+            observation.host_key_from = (reach.address, reach.port)
+        self.first_keys.learn(reach, connection.host_key, connection.bastion_keys, claimed=claimed)
 
     def _record_facts(self, observation: Observation, facts: HostFacts, reach: HostTarget, now: float) -> None:
         """Note the facts of a successful observation that began at `now`, and end the host's backoff."""
@@ -329,6 +330,8 @@ class Observer(Knowledge):
 
     async def _catch_up(self, name: str, facts: HostFacts, host_key: str) -> None:
         """Record what a host of ours shows and recovered records lack: its fencing number and its identity."""
+        if facts.owner is None or facts.owner.cluster_id != self.state.cluster_id:
+            return
         if facts.fence > self.state.fence:
             await self.state_store.raise_fence(facts.fence)
         entry = self.state.inventory.get(name)
