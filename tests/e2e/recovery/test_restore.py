@@ -12,6 +12,28 @@ from sealab.versions import KUBERNETES, PREVIOUS
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 
 
+@pytest.mark.core
+def test_a_cluster_is_upgraded_and_then_goes_back_to_a_snapshot(site):
+    old, new = ((f"kubernetes:{version}", "lab-cni:v1", "hello:v1") for version in (PREVIOUS, KUBERNETES))
+    here = site(1, images=(old[0], *new))
+    state = ("--state", str(here.folder / "state"))
+    here.apply(here.document(["m1"], images=old))
+    cluster = Cluster(here.kubeconfig())
+    cluster.kubectl("create", "configmap", "kept")
+
+    here.apply(here.document(["m1"], images=new), timeout=1200)
+    assert kept_by_kubeadm(cluster)[:2] == (KUBERNETES, KUBERNETES)
+    assert cluster.get("node", "m1")["status"]["nodeInfo"]["kubeletVersion"] == KUBERNETES
+
+    snapshots = json.loads(here.cli("snapshots", "--take", "-o", "json", *state).stdout)["snapshots"]
+    cluster.kubectl("delete", "configmap", "kept")
+    cluster.kubectl("create", "configmap", "lost")
+    here.cli("restore", "--snapshot", snapshots[0]["name"], "--yes", *state, timeout=900)
+    assert {item["metadata"]["name"] for item in cluster.get("configmaps")["items"]} & {"kept", "lost"} == {"kept"}
+    cluster.kubectl("scale", "deployment/hello", "--replicas=3")
+    wait_for("a new pod to answer", lambda: cluster.get("deployment", "hello")["status"].get("readyReplicas") == 3, 180, every=2)
+
+
 def test_a_cluster_that_lost_its_quorum_goes_back_to_a_snapshot(site):
     here = site(4)
     machines = here.lab.machines
