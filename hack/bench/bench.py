@@ -28,6 +28,7 @@ import bench_start
 import bench_worker
 import yaml
 
+from labkit.traffic import ServiceClient
 from sealab import baseline, paths, plane
 from sealab.critical_path import critical_path, lines, steps
 from sealab.gobuild import binary
@@ -47,8 +48,6 @@ QUIET = 8.0
 """Seconds without a command to any machine. Periodic observations are further apart."""
 PORT = 18089
 """Port of the operator's metrics."""
-SPARE = "x1"
-"""Name of the machine that becomes one more worker."""
 
 
 def names(masters: int, workers: int) -> tuple[list[str], list[str]]:
@@ -127,38 +126,25 @@ def run_baseline(masters: int, workers: int, *, upgrade: bool) -> dict[str, floa
         result = baseline.run(lab, *names(masters, workers), version=OLDER if upgrade else VERSION)
         if upgrade:
             result = baseline.upgrade(lab, *names(masters, workers), version=VERSION)
-        return {"baseline_s": result.seconds, "baseline_cpu_s": result.cpu_seconds}
+        return {"baseline_s": result.seconds, "baseline_cpu_s": result.cpu_seconds, "baseline_processes": result.processes}
     finally:
         take_down("bench")
 
 
-def run_product(masters: int, workers: int, *, timeline: bool) -> dict[str, float]:
+def run_product(masters: int, workers: int, *, timeline: bool, with_idle_passes: bool) -> dict[str, float]:
     """Returns the seconds from apply to Ready, and what that took. Prints the critical path to stderr, with `timeline` all steps."""
-    with set_up([n for part in (*names(masters, workers), [SPARE]) for n in part], IMAGES) as setup:
+    with set_up([n for part in names(masters, workers) for n in part], IMAGES) as setup:
         lab, management = setup.lab, setup.management
         sent = _sent_by_host(lab)
         document = _document(lab, setup.registry, masters, workers)
-        busy, epoch = baseline.busy_seconds(), time.time()
-        seconds = setup.apply(document)
-        used = {
-            "seconds": seconds,
-            "all_cpu_s": baseline.busy_seconds() - busy,
-            "sent_mb": (_sent_by_host(lab) - sent) / 1e6,
-            **_used(setup.process.pid),
-            "ssh": _metric(COMMANDS),
-        }
+        used = _measure_apply(setup, document, timeline=timeline)
+        used["sent_mb"] = (_sent_by_host(lab) - sent) / 1e6
+        if not with_idle_passes:
+            return used
         _until_quiet()
-        _print_path(lab, epoch, seconds, timeline=timeline)
         asked = _asked_pass(management)
         setup.restart()
-        used |= {"noop_s": asked, "restart_s": _first_pass(setup.home, masters + workers)}
-        document["spec"]["hosts"].append({"name": SPARE, "address": lab.machines[SPARE].address, "roles": ["worker"]})
-        began = time.monotonic()
-        management.kubectl("apply", "-f", "-", input=json.dumps(document))
-        used["worker_s"] = _until_node(lab) - began
-        _until_quiet()
-        setup.stop()
-        return {**used, "by_hand_s": _join_by_hand(lab)}
+        return used | {"noop_s": asked, "restart_s": _first_pass(setup.home, masters + workers)}
 
 
 def run_upgrade(masters: int, workers: int, *, timeline: bool) -> dict[str, float]:
@@ -172,11 +158,21 @@ def run_upgrade(masters: int, workers: int, *, timeline: bool) -> dict[str, floa
         _first_pass(setup.home, masters + workers)
         _until_quiet()
         rootfs["ref"] = rootfs["ref"].replace(OLDER, VERSION)
-        busy, epoch = baseline.busy_seconds(), time.time()
-        seconds = setup.apply(document)
-        used = {"seconds": seconds, "all_cpu_s": baseline.busy_seconds() - busy, **_used(setup.process.pid), "ssh": _metric(COMMANDS)}
-        _print_path(setup.lab, epoch, seconds, timeline=timeline)
-        return used
+        lookup = "kubectl --kubeconfig /etc/kubernetes/admin.conf get service hello -o jsonpath={.spec.clusterIP}"
+        address = setup.lab.machines["m1"].exec(lookup).stdout.decode()
+        with ServiceClient(setup.lab.machines["w1"], f"http://{address}/") as client:
+            used = _measure_apply(setup, document, timeline=timeline)
+        return used | {"requests": int(client.asked), "repeated_requests": client.retries, "failed_requests": len(client.lost)}
+
+
+def _measure_apply(setup: Setup, document: dict[str, Any], *, timeline: bool) -> dict[str, float]:
+    """Applies the manifest, and returns what it took until Ready. Prints the critical path to stderr."""
+    busy, started, epoch = baseline.busy_seconds(), baseline.started_processes(), time.time()
+    seconds = setup.apply(document)
+    used = {"seconds": seconds, "all_cpu_s": baseline.busy_seconds() - busy, "processes": baseline.started_processes() - started}
+    used |= {**_used(setup.process.pid), "ssh": _metric(COMMANDS)}
+    _print_path(setup.lab, epoch, seconds, timeline=timeline)
+    return used
 
 
 def _print_path(lab: Lab, epoch: float, seconds: float, *, timeline: bool) -> None:
@@ -185,32 +181,6 @@ def _print_path(lab: Lab, epoch: float, seconds: float, *, timeline: bool) -> No
     if timeline:
         print(*(f"{s.begin:6.1f} {s.end:6.1f} {s.host} {s.name}" for s in ended), sep="\n", file=sys.stderr)
     print("critical path:", *lines(critical_path(ended, seconds), seconds), sep="\n", file=sys.stderr)
-
-
-def _until_node(lab: Lab) -> float:
-    """Waits until the Node of the spare machine is Ready. Returns the time."""
-    kubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf wait --timeout=300s"
-    lab.machines["m1"].exec(f"{kubectl} --for=create node/{SPARE} && {kubectl} --for=condition=Ready node/{SPARE}", timeout=660)
-    return time.monotonic()
-
-
-def _join_by_hand(lab: Lab) -> float:
-    """Returns the seconds from `kubeadm join` to a Ready Node on the spare machine, which has been a worker before: everything is in place."""
-    first, spare = lab.machines["m1"], lab.machines[SPARE]
-    spare.exec(
-        "cp -a /etc/kubernetes/manifests /root && kubeadm reset -f && cp -a /root/manifests/. /etc/kubernetes/manifests/", timeout=300
-    )
-    first.exec(f"kubectl --kubeconfig /etc/kubernetes/admin.conf delete node {SPARE}")
-    found = "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-public get configmap cluster-info -o 'jsonpath={.data.kubeconfig}'"
-    # The balancer that every other client here uses starts with kubelet.
-    spare.exec(f"sed 's#server:.*#server: https://{first.address}:6443#' >/root/cluster-info", input=first.exec(found).stdout)
-    token = first.exec("kubeadm token create").stdout.decode().strip()
-    ignored = "SystemVerification,DirAvailable--etc-kubernetes-manifests"
-    began = time.monotonic()
-    spare.exec(
-        f"kubeadm join --discovery-file /root/cluster-info --tls-bootstrap-token {token} --ignore-preflight-errors {ignored}", timeout=300
-    )
-    return _until_node(lab) - began
 
 
 def _operator(management: plane.Plane, registry: Registry, home: Path) -> subprocess.Popen[bytes]:
@@ -349,8 +319,8 @@ COLUMNS = (
     ("SSH", 4, 0, "ssh"),
     ("no-op s", 7, 2, "noop_s"),
     ("restart s", 9, 2, "restart_s"),
-    ("+1 worker s", 11, 1, "worker_s"),
-    ("by hand s", 9, 1, "by_hand_s"),
+    ("more processes", 14, 0, "more_processes"),
+    ("failed requests", 15, 0, "failed_requests"),
 )
 """Title, width, digits and key of each column of the table."""
 
@@ -358,16 +328,19 @@ COLUMNS = (
 def _median(scenario: str, runs: int, *, timeline: bool) -> dict[str, Any]:
     """Runs one scenario several times. Returns the median of each figure, and prints each run to stderr."""
     size, upgrade = SCENARIOS[scenario], scenario.startswith("upgrade")
-    product = run_upgrade if upgrade else run_product
     results = []
     for number in range(runs):
         result = run_baseline(*size, upgrade=upgrade) if number % 2 else {}
-        result |= product(*size, timeline=timeline)
+        if upgrade:
+            result |= run_upgrade(*size, timeline=timeline)
+        else:
+            result |= run_product(*size, timeline=timeline, with_idle_passes=number == 0)
         result = result if number % 2 else result | run_baseline(*size, upgrade=upgrade)
         result |= {"ratio": result["seconds"] / result["baseline_s"], "cpu_ratio": result["all_cpu_s"] / result["baseline_cpu_s"]}
+        result["more_processes"] = result["processes"] - result["baseline_processes"]
         results.append(result)
         print(json.dumps({"scenario": scenario, **{key: round(value, 2) for key, value in result.items()}}), file=sys.stderr)
-    return {"scenario": scenario, **{key: statistics.median(result[key] for result in results) for key in results[0]}}
+    return {"scenario": scenario, **{key: statistics.median(result[key] for result in results if key in result) for key in results[0]}}
 
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@ import shlex
 import subprocess
 import tempfile
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
@@ -36,10 +36,12 @@ class Baseline:
     """Received bytes of each host's network interface, by address."""
     cpu_seconds: float
     """Processor time that the whole computer spent meanwhile."""
+    processes: int
+    """Processes and threads that it started meanwhile."""
 
     def as_json(self) -> dict[str, Any]:
         """Returns the measurements as plain data."""
-        return {"seconds": self.seconds, "stages": self.stages, "received_bytes": self.received_bytes, "cpu_seconds": self.cpu_seconds}
+        return asdict(self)
 
 
 def busy_seconds() -> float:
@@ -47,6 +49,12 @@ def busy_seconds() -> float:
     times = [int(field) for field in Path("/proc/stat").read_text().splitlines()[0].split()[1:9]]
     idle, waiting_for_disks = times[3:5]
     return (sum(times) - idle - waiting_for_disks) / os.sysconf("SC_CLK_TCK")
+
+
+def started_processes() -> int:
+    """Returns the number of processes and threads that the kernel has started since its boot."""
+    words = Path("/proc/stat").read_text().split()
+    return int(words[words.index("processes") + 1])
 
 
 def run(lab: Lab, masters: Sequence[str], workers: Sequence[str], version: str = KUBERNETES) -> Baseline:
@@ -70,7 +78,7 @@ def _measure(script: str, lab: Lab, masters: Sequence[str], workers: Sequence[st
         hosts = {name: [lab.machines[one] for one in names] for name, names in (("masters", masters), ("workers", workers))}
         variables = config(build("kubernetes", version))["env"]
         result = work / "result.json"
-        busy = busy_seconds()
+        busy, started = busy_seconds(), started_processes()
         done = subprocess.run(
             [
                 _SCRIPTS / script,
@@ -92,7 +100,9 @@ def _measure(script: str, lab: Lab, masters: Sequence[str], workers: Sequence[st
         )
         if done.returncode != 0:
             raise LabError(f"running {script}: exit code {done.returncode}\n{done.stderr[-4000:]}")
-        return Baseline(**json.loads(result.read_text()), cpu_seconds=round(busy_seconds() - busy, 1))
+        return Baseline(
+            **json.loads(result.read_text()), cpu_seconds=round(busy_seconds() - busy, 1), processes=started_processes() - started
+        )
 
 
 def _ssh_options(machines: Sequence[Machine], known_hosts: Path) -> str:
