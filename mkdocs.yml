@@ -9,7 +9,11 @@ theme:
   font: false
   features: [content.code.copy, navigation.sections, toc.follow]
 extra_css: [style.css]
-plugins: [search]
+plugins:
+- meta
+- search:
+    # By default, punctuation is part of a word, so "HA" misses "(HA)", and "bastion" misses "spec.ssh.bastion".
+    separator: '[\s\-,:;=\[\](){}"/]+|\.(?!\d)'
 markdown_extensions:
 - attr_list
 - pymdownx.highlight: {pygments_lang_class: true}
@@ -34,10 +38,10 @@ nav:
   - Self-managed clusters: self-managed.md
   - GitOps: gitops.md
   - Many clusters in Git: fleet.md
-  - High availability and the VIP: control-plane-address.md
+  - High availability (HA) and the VIP: control-plane-address.md
   - Pod network (CNI): pod-network.md
   - Node IP addresses: addresses.md
-  - Air gap and HTTP proxies: airgap.md
+  - Offline installation and proxies: airgap.md
   - Adopt an existing cluster: adoption.md
   - Migrate from sealos: from-sealos.md
 - Workloads:
@@ -56,7 +60,7 @@ nav:
   - Kubelet and control-plane settings: kubelet.md
   - Node auto-repair: sick-hosts.md
   - Node fencing: dead-hosts.md
-  - Certificates and CA rotation: certificates.md
+  - Certificates and CAs: certificates.md
   - Hardening: security.md
   - Snapshots and backups: backups.md
   - Disaster recovery: disaster-recovery.md

@@ -1,0 +1,3 @@
+# A search shows the page of a task before the design note on the same subject.
+search:
+  boost: 0.2
