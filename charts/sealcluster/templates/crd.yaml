@@ -185,7 +185,7 @@ spec:
                       - Remove
                       type: string
                     takeOver:
-                      description: 'What an add-on takes over if the cluster has it from somebody else. Objects: its Helm
+                      description: 'What an add-on takes ownership of if somebody else has installed it. Objects: its Helm
                         release and its objects. All: also shared CRDs and namespaces. Nothing is taken from a managed entry,
                         Argo CD or Flux. Default: nothing, and the change waits.'
                       enum:

@@ -148,7 +148,7 @@ class ClusterImage(ApiModel):
     Deleting the entry removes nothing. Default: Manage."""
 
     take_over: TakeOver | None = None
-    """What an add-on takes over if the cluster has it from somebody else. Objects: its Helm release and its objects. All: also shared
+    """What an add-on takes ownership of if somebody else has installed it. Objects: its Helm release and its objects. All: also shared
     CRDs and namespaces. Nothing is taken from a managed entry, Argo CD or Flux. Default: nothing, and the change waits."""
 
     delete_hooks: DeleteHooks | None = None

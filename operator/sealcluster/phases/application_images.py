@@ -283,7 +283,7 @@ class ApplicationImages(Phase):
         problems = list(plan.problems)
         for action in plan.actions:
             if action.type not in (APPLY, REMOVE):
-                unknown = ("what the next step takes over and deletes is not known yet",) if action.type is INSTALL else ()
+                unknown = ("what the next step overwrites and deletes is not known yet",) if action.type is INSTALL else ()
                 actions.append(replace(action, details=unknown))
                 continue
             details, errors = await Surveyor(executor, view, action.subject, action.host).preview()

@@ -337,7 +337,7 @@ def test_swapped_bmcs_are_named_and_switch_nothing():
     async def scenario(sim):
         assert sim.last.ready
         assert next(power_warnings(sim.last.view)) == (
-            "the BMC at w2.bmc:443 is not proven to be that of w1: it is the BMC of w2; nothing is switched through it"
+            "the BMC at w2.bmc:443 is not proven to be that of w1: it is the BMC of w2; it is not used to control power"
         )
         assert (await ask(sim, "off:w2")).message.endswith("it is the BMC of w1")
         sim.bmcs.freeze("w1")

@@ -21,12 +21,15 @@ AVOIDED = {
     r"\b(?:the|these|more) claims\b|\bclaims have\b|\b(?:of|delete) the claim\b|\bexisting claim\b": "PVC",
     r"\bswitch(?:es|ed|ing)? (?:(?:it|one|a host|the host) )?(?:on|off)\b": "power on, power off",
     r"\bcontrol plane's address\b": "control-plane VIP",
+    r"\btakes over\b|\btake over what\b": "take ownership, or adopt",
+    r"\bis switched\b": "control power",
 }
 EXEMPT = {
     "rules/add_ons/losses.py": "its texts are part of the digest with which people acknowledge a loss of data",
 }
 PUBLISHED = ["docs/api.md", "docs/reasons.md", "charts/sealcluster/values.yaml", "charts/sealcluster/files/alerts.yaml"]
 TEMPLATES = ["charts/sealcluster/templates/NOTES.txt", "operator/sealcluster/ui/templates/*.j2"]
+DIAGRAMS = ["docs/pictures/pipeline.svg", "docs/pictures/what-runs-where.svg"]
 
 
 def findings(text):
@@ -77,8 +80,8 @@ def test_the_help_has_the_standard_terms():
     assert [f"{name}: {found}" for name, text in texts for found in findings(text)] == []
 
 
-@pytest.mark.parametrize("pattern", [*PUBLISHED, *TEMPLATES])
-def test_the_api_the_reasons_the_chart_and_the_live_page_have_the_standard_terms(pattern):
+@pytest.mark.parametrize("pattern", [*PUBLISHED, *TEMPLATES, *DIAGRAMS])
+def test_the_api_the_reasons_the_chart_the_diagrams_and_the_live_page_have_the_standard_terms(pattern):
     text = "\n".join(path.read_text() for path in ROOT.glob(pattern))
     assert text
     assert findings(re.sub(r"`[^`\n]*`", "``", text)) == []  # released names stand in backticks

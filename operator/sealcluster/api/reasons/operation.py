@@ -287,7 +287,7 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.ADD_ON_NEEDS_CONSENT: for_cluster(
         C.GUESTS_APPLIED,
         TERMINAL,
-        "The change of an add-on would delete data, take over what belongs to somebody else, or uninstall a chart with delete hooks.",
+        "The change of an add-on would delete data, overwrite somebody else's objects, or uninstall a chart with delete hooks.",
         "Read the whole change with `sealcluster plan` or `sealcluster logs`. Undo the edit, or agree as the message says.",
     ),
     Reason.ADD_ON_FAILED: for_cluster(

@@ -72,7 +72,7 @@ class Surveyor:
         try:
             change, errors = await self.change()
         except SealError as error:
-            return ["what it takes over and deletes is not known yet"], [error]
+            return ["what it overwrites and deletes is not known yet"], [error]
         return list(describe(self.view, change)), list(errors)
 
     async def change_after(self, survey: Survey) -> Change:

@@ -27,7 +27,7 @@ def describe(view: ClusterView, change: Change) -> Iterator[str]:
         yield f"creates {_objects(len(change.created))}"
     for takeover in change.takeovers:
         resets = f", and resets {', '.join(takeover.resets)}" if takeover.resets else ""
-        yield f"takes over {_with_owner(takeover)}{resets}"
+        yield f"takes ownership of {_with_owner(takeover)}{resets}"
     yield from (f"leaves {key} as it is: it belongs to {owner}" for key, owner in change.left.items())
     yield from (f"leaves {key} as it is: the new one lacks the stored version {version}" for key, version in change.outdated.items())
     yield from (f"uninstalls {release_text(key)}" for key in change.survey.ending_releases)
