@@ -34,7 +34,7 @@ write_next_to_targets() {
 	while read -r mode number path; do
 		target=$1$path
 		if [ -L "$target" ]; then target=$(readlink -f "$target"); fi
-		if [ -e "$target" ] && cmp -s "in/files/$number" "$target" 2>/dev/null && [ "$(stat -c %04a "$target")" = "$mode" ]; then continue; fi
+		if cmp -s "in/files/$number" "$target" 2>/dev/null && [ "$(stat -c %04a "$target")" = "$mode" ]; then continue; fi
 		dir=${target%/*}
 		[ -d "$dir" ] || mkdir -p "$dir" || return 1
 		[ "$dir" = "$cleaned_dir" ] || remove_orphans "$dir"
