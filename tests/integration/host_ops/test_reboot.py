@@ -41,5 +41,5 @@ async def test_an_installation_of_packages_is_not_interrupted(m1):
     m1.box.tool("loginctl", "#!/bin/sh\necho BlockInhibited=shutdown:sleep\n")
     result = await do(m1, Reboot(BOOT_ID))
     assert result.rc != 0
-    assert "a program blocks it" in result.log
+    assert "a process blocks it" in result.log
     assert not any("reboot" in unit for unit in m1.box.started())

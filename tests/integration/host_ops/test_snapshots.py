@@ -139,7 +139,7 @@ async def test_without_etcd_there_is_nothing_to_save(m1):
 async def test_without_a_program_that_restores_the_checksum_decides(m1, etcd):
     m1.file("/proc/4711/root/usr/local/bin/etcdutl").unlink()
     etcd("put", "key", "value")
-    assert "no program that restores snapshots" in (await done(m1, TAKE)).log
+    assert "no binary that restores snapshots" in (await done(m1, TAKE)).log
     m1.file("/damage").write_text('printf broken | dd of="$1" bs=1 seek=9000 conv=notrunc')
     assert "its SHA-256 differs" in (await do(m1, TAKE)).log
     assert [(s.number, s.revision) for s in await taken(m1)] == [(1, 2)]

@@ -225,7 +225,7 @@ async def reboot(run: Execution, op: Reboot) -> None:
     """Reboot two seconds later, unless the machine has booted since it was observed."""
     await run.spend(1.0)
     if run.machine.installing:
-        raise Failed(1, "rebooting: a program blocks it, such as a package manager (systemd-inhibit --list)")
+        raise Failed(1, "rebooting: a process blocks it, such as a package manager (systemd-inhibit --list)")
     if run.machine.boot_id == op.boot_id:
         kube = run.model.control_planes.of(run.machine)
         had_quorum = kube is not None and kube.etcd.quorum() and not all(map(kube.etcd.alive, kube.etcd.voters()))

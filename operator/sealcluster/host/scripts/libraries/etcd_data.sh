@@ -30,7 +30,7 @@ build_data() {
 		unsupported "$output" || problem=${problem:-$(reason "$output")}
 	done
 	rm -rf "$data/rebuilding"
-	fail "$doing: ${problem:-no program can restore it; put the etcdutl of your version of etcd at $S/snapshots/etcdutl}"
+	fail "$doing: ${problem:-no binary can restore it; put the etcdutl of your version of etcd at $S/snapshots/etcdutl}"
 }
 
 restore_with_tool() {

@@ -169,7 +169,7 @@ check_digest() {
 		[ "$(head -c $((size - 32)) "$work/db" | sha256sum | cut -d ' ' -f 1)" = "$(tail -c 32 "$work/db" | od -A n -v -t x1 | tr -d ' \n')" ] ||
 			fail "$doing: the snapshot is damaged: its SHA-256 differs"
 	fi
-	echo "etcd's image has no program that restores snapshots: put the etcdutl of its version at $snapshots/etcdutl" >&2
+	echo "etcd's image has no binary that restores snapshots: put the etcdutl of its version at $snapshots/etcdutl" >&2
 }
 
 # Numbers of the snapshots, the newest first.

@@ -5,7 +5,7 @@ kubeadm=$R$root/bin/kubeadm
 [ -x "$kubeadm" ] || kubeadm=kubeadm
 requests=$S/requests
 etc=$R/etc/kubernetes
-put_all "$R" || fail "writing the certificate authorities: the disk may be full"
+put_all "$R" || fail "writing the CAs: the disk may be full"
 
 fresh=$S/requests.new
 rm -rf "$fresh"

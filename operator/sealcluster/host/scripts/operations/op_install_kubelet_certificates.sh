@@ -12,7 +12,7 @@ for kind in client server; do
 	(umask 077 && cat "in/certificates/$kind" "$requests/$kind.key" >"$R$new") && sync "$R$new" &&
 		ln -sfn "$new" "$R$current.new" && mv -fT "$R$current.new" "$R$current" || fail "installing $new: the disk may be full: $(disk_usage "$R$pki")"
 done
-put_all "$R" || fail "writing the certificate authority: the disk may be full"
+put_all "$R" || fail "writing the CA: the disk may be full"
 trust_in_kubeconfigs
 restart_kubelet
 rm -rf "$requests"

@@ -7,7 +7,7 @@ mkdir -p "$target" "${link%/*}" || fail "preparing the registry: making $target 
 if [ -n "$former_htpasswd" ] && [ -e "$R$former_htpasswd" ]; then
 	if [ -d "$link/docker" ] && [ "$(readlink -f "$link")" != "$(readlink -f "$target")" ]; then
 		cp -a -l -f "$link/docker" "$target/" 2>/dev/null || cp -a --remove-destination "$link/docker" "$target/" && sync -f "$target" &&
-			{ [ -L "$link" ] || mv -T "$link" "$link.former"; } || fail "preparing the registry: taking over $link failed: $(disk_usage "$target")"
+			{ [ -L "$link" ] || mv -T "$link" "$link.former"; } || fail "preparing the registry: replacing $link failed: $(disk_usage "$target")"
 	fi
 	read -r _ number _ <in/files.list
 	awk -F : 'NF == 2 && !seen[$1]++' "in/files/$number" "$R$former_htpasswd" >in/users && cat in/users >"in/files/$number" ||

@@ -8,7 +8,7 @@ if [ "$(cat "$R/proc/sys/kernel/random/boot_id")" != "$boot_id" ]; then
 	exit 0
 fi
 # Newer releases of systemd would refuse the reboot, and older ones would interrupt the installation.
-! shutdown_blocked || fail "rebooting: a program blocks it, such as a package manager (systemd-inhibit --list)"
+! shutdown_blocked || fail "rebooting: a process blocks it, such as a package manager (systemd-inhibit --list)"
 leave_control_plane etcd
 output=$(systemd-run -q --collect --unit=sealcluster-reboot --on-active=2 systemctl reboot 2>&1) && exit
 await_restart

@@ -1,7 +1,7 @@
 # Changes a control-plane host to other CAs.
 # Uses: leave kubeadm
 # Inputs: containers in/ca in/files
-put_all "$R" || fail "writing the certificate authorities: the disk may be full"
+put_all "$R" || fail "writing the CAs: the disk may be full"
 trust_in_kubeconfigs
 restart_containers
 publish_authority
