@@ -124,6 +124,11 @@ class Registry(ApiModel):
     other hosts download the root file system from there. Copy: SealCluster sends the complete registry content, blob by blob, and the
     root file system to every host, all over SSH."""
 
+    @property
+    def server(self) -> str:
+        """Domain and port, with which the names of its images begin."""
+        return f"{self.domain}:{self.port}"
+
 
 def by_family(network: Mapping[str, Any]) -> dict[str, Any]:
     """Returns fields of spec.network, with kubeadm's notation for dual stack (``10.96.0.0/22,fd00:96::/112``) split into two fields."""

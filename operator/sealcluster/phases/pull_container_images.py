@@ -21,7 +21,7 @@ from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.distribute_rootfs import EXCHANGE_JOB, common_layers, rootfs_ready
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.names import PULL_CONTAINER_IMAGES
-from sealcluster.rules.pull_container_images import PULL, PULL_JOB, network_images, pull_digest, pull_op, pulled, registry_name
+from sealcluster.rules.pull_container_images import PULL, PULL_JOB, network_images, pull_digest, pull_op, pulled
 
 REFRESH = ActionType("refresh", "pull changed container images again", Stops.NOTHING)
 REFRESH_JOB = "refresh-images"
@@ -96,7 +96,7 @@ def _pull_job(view: ClusterView, host: HostView) -> Job:
 def _refresh_job(view: ClusterView) -> Job:
     """Return the job that pulls the moved tags again."""
     moved = _moved_tags(view)
-    op = RefreshImages(registry_name(view), tuple(moved))
+    op = RefreshImages(view.spec.registry.server, tuple(moved))
     return Job(REFRESH_JOB, digest_items(moved.items()), op, timeout=1200)
 
 

@@ -75,7 +75,7 @@ def _wanted_files(view: ClusterView) -> tuple[File, ...]:
     For each registry, hosts ask the cluster's registry if it may have the images, then the registry's mirrors, and
     then the registry itself.
     """
-    cluster_url = f"http://{view.spec.registry.domain}:{view.spec.registry.port}"
+    cluster_url = f"http://{view.spec.registry.server}"
     cluster_registry = Server(cluster_url, (registry_user(view), view.registry_password))
     texts: dict[str, str] = {}
     for registry in view.spec.registries or ():

@@ -113,7 +113,7 @@ def balancer_image(view: ClusterView, host: HostView) -> str:
     if balancer(view, host) == LVSCARE:
         defaults = {name: value for image in image_set(images) for name, value in image.env.items()}
         return expand(_lvscare_image(images), defaults | host_env(view, host))
-    return f"{view.spec.registry.domain}:{view.spec.registry.port}/{_haproxy_image(images)}"
+    return f"{view.spec.registry.server}/{_haproxy_image(images)}"
 
 
 def _lvscare_image(images: tuple[ImageInfo, ...]) -> str:

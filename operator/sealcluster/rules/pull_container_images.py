@@ -22,15 +22,10 @@ def pull_op(view: ClusterView, host: HostView) -> PullImages:
     return PullImages(paths.rootfs(view.name), view.version, role, extra_images)
 
 
-def registry_name(view: ClusterView) -> str:
-    """Return the name and port under which hosts pull from the cluster's registry."""
-    return f"{view.spec.registry.domain}:{view.spec.registry.port}"
-
-
 def network_images(view: ClusterView, host: HostView) -> tuple[str, ...]:
     """Return the container images that the pod network brings to the cluster's registry."""
     networks = filter(view.is_pod_network, view.images_for(host))
-    return tuple(f"{registry_name(view)}/{name}:{tag}" for image in networks for name, tag in image.registry.tags())
+    return tuple(f"{view.spec.registry.server}/{name}:{tag}" for image in networks for name, tag in image.registry.tags())
 
 
 def pull_digest(view: ClusterView, host: HostView) -> str:

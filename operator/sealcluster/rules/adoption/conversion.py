@@ -153,7 +153,7 @@ def prepare_job(view: ClusterView, host: HostView, kubelet_flags: tuple[str, ...
     credentials = f"{registry_user(view)}:{view.registry_password}"
     op = PrepareConversion(
         f"https://{spec.endpoint.domain}:{spec.endpoint.port}",
-        f"{spec.registry.domain}:{spec.registry.port}",
+        spec.registry.server,
         base64.b64encode(credentials.encode()).decode(),
         images,
         hosts_entries(view, host),
