@@ -71,6 +71,7 @@ class Executor:
         self._hashing = asyncio.Lock()
         self._plan: ClusterView | None = None
         self._fenced_hosts: set[str] = set()
+        self._steps_run: set[tuple[str, str]] = set()
         self.returned: dict[str, ReturnedFacts] = {}
         """What the last job of this executor's action has observed, by host."""
 
@@ -79,6 +80,7 @@ class Executor:
         own = copy.copy(self)  # they share the counter of attempts and the pieces
         own._plan = view
         own._fenced_hosts = set()
+        own._steps_run = set()
         own.returned = {}
         return own
 
@@ -109,10 +111,19 @@ class Executor:
             # We have raised our own number meanwhile, as a change of keys does. The next attempt tells who is right.
             raise StateConflict(error.message) from error
 
+    def _planned_attempt(self, host: str, job: Job) -> JobFacts | None:
+        """Return the attempt of this job that ran when the action was planned. Its result counts even if it has ended since."""
+        planned_on = self._plan.hosts.get(host) if self._plan is not None else None
+        if planned_on is None or planned_on.facts is None or (host, job.step) in self._steps_run:
+            return None
+        seen = planned_on.facts.jobs.get(job.step)
+        return seen if seen is not None and (seen.state, seen.digest) == ("running", job.digest) else None
+
     async def _run(self, host: str, job: Job, fence: Fence, reason: Reason, query: FactsQuery | None = None) -> JobResult:
         """Run a job under this fencing number, or attach to its running attempt. Raises JobFailed if it fails."""
         facts = self._observer.facts.get(host)
-        running = facts.jobs.get(job.step) if facts else None
+        running = self._planned_attempt(host, job) or (facts.jobs.get(job.step) if facts else None)
+        self._steps_run.add((host, job.step))
         port = self._observer.port(host)
         if running is not None and running.state == "running":
             attached = Job(job.step, running.digest, job.op, job.timeout)

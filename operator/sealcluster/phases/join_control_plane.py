@@ -81,6 +81,9 @@ class JoinControlPlane(Phase):
         finishing = tuple(joining) if joins_overlap(view) else ()
         lock_holder = unreachable_holder(view)
         removing = next((host.name for host in view.hosts.values() if _is_removing_member(view, host)), None)
+        # The join of a host that has left the spec goes on, and may still add its member.
+        left_while_joining = (host.name for host in view.leaving if host.was_control_plane and self._is_joining(view, host))
+        changing = removing or next(left_while_joining, None)
         for host in hosts:
             kind, waiting_for = self._next_step(view, host)
             watch = (host.name, *(member.name for member in view.joined_control_plane), *finishing)
@@ -95,9 +98,9 @@ class JoinControlPlane(Phase):
                 elif lock_holder:
                     waiting_for = waiting_for_holder(lock_holder)
                     watch = ()
-                elif removing is not None:
-                    waiting_for = waits.etcd_change(removing)
-                    watch = (removing,)
+                elif changing is not None:
+                    waiting_for = waits.etcd_change(changing)
+                    watch = (changing,)
                 elif not view.backing_off(self.key(host.name, JOIN)):
                     first = host.name
             yield self._action(view, host, kind, waiting_for, watch)
