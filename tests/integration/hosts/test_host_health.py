@@ -10,7 +10,7 @@ from sealcluster.core.ops import Claim
 from sealcluster.core.ports import FactsQuery
 from sealcluster.core.symptoms import symptoms
 from sshkit.machine import OURS, job, machine
-from sshkit.sandbox import small_disk
+from sshkit.sandbox import small_disk, wait_for
 
 MANIFEST = "apiVersion: v1\nkind: Pod\nspec: {}\n"
 KUBELET_LOG = """E1231 01:00:00.000001     812 run.go:72] "command failed" err="invalid checkpoint"
@@ -162,3 +162,17 @@ async def test_a_registry_without_container_images_is_empty(m1, files, empty):
     for path in files:
         write(m1, f"/tree/docker/registry/v2/{path}", "x")
     assert (await m1.port().facts(FactsQuery(registry="/tree"))).registry_empty is empty
+
+
+@pytest.mark.parametrize(("step", "is_tested"), [("kubeadm-join", False), ("other", True)])
+async def test_only_a_running_join_suspends_the_tests(m1, step, is_tested):
+    set_unit(m1, "kubelet", "activating")
+    m1.box.tool("journalctl", f"#!/bin/sh\necho '{KUBELET_LOG}'\n")
+    port = m1.port()
+    running = asyncio.create_task(port.run(job(m1.shell(": >began; until [ -e end ]; do sleep 0.1; done"), step), 1, OURS))
+    await asyncio.to_thread(wait_for, m1.file("/work/began").exists, "the job to start")
+    during = await port.facts(FactsQuery())
+    m1.file("/work/end").touch()
+    await running
+    assert bool(during.unit_errors) == is_tested
+    assert (await port.facts(FactsQuery())).unit_errors
