@@ -67,7 +67,7 @@ async def test_flags_of_an_interrupted_trial_are_taken_back_but_not_a_version(m1
         m1.file(path).write_text(text)
         m1.file(path).chmod(0o755)
     m1.box.tool("kubectl", "#!/bin/sh\n")
-    assert (await do(m1, KubeadmConfigure(ROOT, "m1", b"kind: ClusterConfiguration"))).rc == 9
+    assert (await do(m1, KubeadmConfigure(ROOT, "m1", b"kind: ClusterConfiguration"))).rc == (9 if is_undone else 125)
     assert m1.file(f"{MANIFESTS}/etcd.yaml").read_text() == (former if is_undone else tried)
 
 

@@ -3,6 +3,7 @@
 import base64
 import hashlib
 import os
+import shutil
 import socket
 from dataclasses import replace
 
@@ -11,7 +12,7 @@ import pytest
 from sealcluster.core.ops import File, KubeadmConfigure, KubeadmUpgrade, RunScript, StopControlPlane
 from sealcluster.core.paths import API_SERVER_FILES, IMAGE_LINKS
 from sealcluster.core.ports import FactsQuery
-from sshkit.ops import ROOT, do, done, part
+from sshkit.ops import ROOT, do, done, part, tree
 
 SYSTEMCTL = """#!/bin/sh
 case "$1 $*" in
@@ -383,3 +384,24 @@ async def test_kubelet_restarts_after_a_rollback_of_the_static_pods(m1, calls, s
     assert (await do(m1, KubeadmConfigure(ROOT, "m1"))).rc == 1
     assert staged()[1:] == ["v1.34.4"] * 3
     assert calls()[-1] == "systemctl restart kubelet.service"
+
+
+@pytest.mark.parametrize(
+    ("fault", "is_half_applied"),
+    [("after the pods", False), ("after the trial", False), ("rollback without etcd", True), ("after a stopped job", True)],
+)
+async def test_failed_settings_renew_the_copies_or_say_that_they_are_half_applied(m1, calls, staged, fault, is_half_applied):
+    manifests, copies = m1.file("/etc/kubernetes/manifests"), m1.box.state / "manifests"
+    shutil.copytree(manifests, copies)
+    former, config = tree(copies), b"apiVersion: kubeadm.k8s.io/v1beta4\n"
+    if fault == "rollback without etcd":
+        m1.box.tool("systemctl", (m1.box.bin / "systemctl").read_text().replace("show*)", "start*) exit 1 ;;\nshow*)"))
+    else:
+        kubeadm, failing = m1.file(f"{ROOT}/bin/kubeadm"), "upgrade*" if fault == "after the pods" else "*upload-config"
+        kubeadm.write_text(kubeadm.read_text().replace("\n*)", f"\n{failing}) exit 5 ;;\n*)"))
+    if fault == "after a stopped job":
+        (manifests / "kube-scheduler.yaml").write_text("new")
+    result = await do(m1, KubeadmConfigure(ROOT, "m1", config, trial=config if fault == "after the trial" else b""))
+    assert tree(manifests) != former
+    assert tree(copies) == (former if is_half_applied else tree(manifests))
+    assert result.rc == (125 if is_half_applied else 5), result.log

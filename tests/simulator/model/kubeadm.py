@@ -9,7 +9,16 @@ import hashlib
 from collections.abc import Iterator
 
 from sealcluster.core.images import version_numbers
-from sealcluster.core.ops import FILES_REFUSED, KubeadmConfigure, KubeadmInit, KubeadmJoin, KubeadmReset, KubeadmUpgrade, PullImages
+from sealcluster.core.ops import (
+    FILES_REFUSED,
+    KUBELET_REFUSED,
+    KubeadmConfigure,
+    KubeadmInit,
+    KubeadmJoin,
+    KubeadmReset,
+    KubeadmUpgrade,
+    PullImages,
+)
 from sealcluster.core.paths import KUBEADM_PATCHES
 from simulator.clock import true_time
 from simulator.model import api_server_files, certificate_texts, configs, etcd_tuning, kubelet
@@ -439,6 +448,16 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
 @simulates(KubeadmConfigure, seconds=(5.0, 30.0))
 async def configure(run: Execution, op: KubeadmConfigure) -> None:
     """Store changed documents in the cluster, then apply them to this machine."""
+    try:
+        await _configure(run, op)
+    except Failed as error:
+        differs = any(run.machine.files.read(f"{MANIFESTS}/{name}") != kept for name, kept in run.machine.manifest_copies.items())
+        if differs and error.rc not in (FILES_REFUSED, KUBELET_REFUSED):
+            error.rc = 125
+        raise
+
+
+async def _configure(run: Execution, op: KubeadmConfigure) -> None:
     machine, planes = run.machine, run.model.control_planes
     kube = planes.of(machine)
     if machine.files.exists(ON_TRIAL):

@@ -10,7 +10,7 @@ from sealcluster.rules import waits
 
 _SHARED_KUBELET_SETTINGS = "spec.kubeadm.kubelet"
 _STOPPED = 124
-"""The lowest exit code of a job that its time limit or a signal has ended."""
+"""The lowest exit code of a job that its time limit or a signal has ended. One that fails with half of its manifests in place has 125."""
 _JUST_STARTED = 120.0
 """Seconds for which an operator counts as new. Its own retry of a refusal comes later."""
 
@@ -37,7 +37,7 @@ def has_refused_predecessor(view: ClusterView, host: HostView) -> bool:
 
 
 def settings_half_applied(host: HostView) -> bool:
-    """Return True if the latest job of settings was stopped before its end. Only then can what it wrote look like an edit."""
+    """Return True if the latest job of settings was stopped, or says that it has left manifests which look like edits."""
     entry = host.last_run(SETTINGS_JOB)
     return entry is not None and (entry.state == "started" or (entry.rc or 0) >= _STOPPED)
 

@@ -51,6 +51,16 @@ undo_interrupted_etcd_trial() {
 	systemctl restart kubelet.service
 }
 
+# exit_if_half_applied <exit code>: changes that of a failure, other than a refusal, to 125 if a manifest differs from its copy. A rollback spares an
+# etcd that works, and an earlier job may have been stopped. Such a manifest is no edit, but must not replace the copy that is known to work.
+exit_if_half_applied() {
+	case $1 in 0 | 65 | 78) return 0 ;; esac
+	for pod in $watched_pods; do
+		[ ! -e "$S/manifests/$pod.yaml" ] || cmp -s "$S/manifests/$pod.yaml" "$pod_manifests/$pod.yaml" || exit 125
+	done
+}
+
+trap 'exit_if_half_applied $?' EXIT
 kubeadm=$R$root/bin/kubeadm
 [ -x "$kubeadm" ] || fail "changing settings: $kubeadm is missing"
 require_patches
