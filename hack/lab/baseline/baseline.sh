@@ -43,7 +43,7 @@ await_vote() {
       https://127.0.0.1:2379/v3/cluster/member/list >/dev/null && exit; sleep 1; done; exit 1"
 }
 
-join_worker() { on "$1" "$join"; }
+join_worker() { on "$1" "crictl pull sealos.hub:5000/lab-cni:v1 >/dev/null 2>&1 & $join"; }
 
 pull() { on "$1" "kubeadm config images pull --kubernetes-version $version"; }
 
@@ -81,7 +81,6 @@ on "$first" "kubeadm init phase upload-certs --upload-certs --certificate-key $c
 found=$(kubectl -n kube-public get configmap cluster-info -o jsonpath='{.data.kubeconfig}')
 token=$(on "$first" kubeadm token create 2>/dev/null)
 join="echo '$found' >/root/cluster-info && kubeadm join --discovery-file /root/cluster-info --tls-bootstrap-token $token --ignore-preflight-errors SystemVerification"
-join="crictl pull sealos.hub:5000/lab-cni:v1 >/dev/null 2>&1 & $join"
 kubectl apply -f /root/lab-cni/manifests/lab-cni.yaml >/dev/null
 wait "$pulling"
 workers_and_application &

@@ -68,7 +68,8 @@ def _join_operation(view: ClusterView, host: HostView, discovery: Discovery) -> 
         files = balancer_files(view, host)
         if balancer(view, host) == HAPROXY:  # until lvscare runs, packets to its address would leave the host
             local_api_address = "127.0.0.1"
-    images = network_images(view, host)
+    # Beside an API server that starts, kube-proxy is slow. An agent that overtakes it waits 30 seconds for the API's Service.
+    images = () if host.is_control_plane else network_images(view, host)
     return KubeadmJoin(
         config=config.encode(),
         role=role,
