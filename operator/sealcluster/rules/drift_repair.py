@@ -12,12 +12,13 @@ from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST
 from sealcluster.core.permits import UPKEEP
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import is_stopping
+from sealcluster.rules.distribute_registry import REGISTRY_JOB
 from sealcluster.rules.distribute_rootfs import rootfs_ready
 from sealcluster.rules.encryption import encryption_files_to_rewrite
 from sealcluster.rules.etcd.restore import must_resume
 from sealcluster.rules.hosts_file import HOSTS_JOB, entries_known, hosts_block, hosts_entries, hosts_file_written
 from sealcluster.rules.image_drift import KEPT, REPAIRED, image_drift
-from sealcluster.rules.names import digest_of
+from sealcluster.rules.names import digest_of, running_job
 from sealcluster.rules.rootfs_files import rootfs_files
 
 REWRITE_JOB = "rewrite-files"
@@ -126,7 +127,7 @@ def stopped_units(view: ClusterView, host: HostView) -> tuple[str, ...]:
     if host.facts is None or not view.joined(host) or is_stopping(view, host):
         return ()
     required = list(UNITS)
-    if not view.has_registry(host):
+    if not view.has_registry(host) or running_job(host, REGISTRY_JOB):  # that job installs the unit, and then starts it
         required.remove("registry")
     return tuple(unit for unit in required if host.facts.units.get(unit) in STOPPED)
 

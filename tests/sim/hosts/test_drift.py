@@ -10,6 +10,8 @@ from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import ConditionStatus
 from sealcluster.core import paths
+from sealcluster.core.facts import JobFacts
+from sealcluster.rules.drift_repair import stopped_units
 from sealcluster.status.conditions import summarize
 from sim.simulate import cluster, simulate
 from sim.updates.common import images, push
@@ -364,3 +366,15 @@ def test_an_agent_that_keeps_undoing_a_repair_is_suspected_and_no_bug_of_ours():
         assert (problem.reason, "keeps undoing the repair" in problem.remedy) == ("DriftFound", True)
 
     simulate(cluster("m1", "w1"), scenario)
+
+
+def test_a_registry_that_its_job_has_yet_to_start_is_no_drift():
+    async def tell(sim):
+        view = (await sim.settled()).view
+        host = view.hosts["m1"]
+        stopped = replace(host.facts, units={**host.facts.units, "registry": "inactive"})
+        starting = replace(stopped, jobs={"registry": JobFacts("registry", "digest", 2, "running")})
+        assert stopped_units(view, replace(host, facts=stopped)) == ("registry",)
+        assert stopped_units(view, replace(host, facts=starting)) == ()
+
+    simulate(cluster("m1"), tell)
