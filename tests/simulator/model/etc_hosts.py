@@ -15,7 +15,7 @@ def base(hostname: str) -> str:
     return f"127.0.0.1 localhost\n127.0.1.1 {hostname}\n"
 
 
-@lru_cache(256)
+@lru_cache(4096)
 def block(text: str) -> str | None:
     """Text between the markers. None: there is no block."""
     lines = text.splitlines(keepends=True)
@@ -30,7 +30,7 @@ def _contradicts(line: str, entries: tuple[tuple[str, str], ...]) -> bool:
     return any(name in words[1:] and address != words[0] for address, name in entries)
 
 
-@lru_cache(256)
+@lru_cache(4096)
 def overridden(text: str) -> bool:
     """True if another line gives a name of the block another address."""
     ours = (block(text) or "").splitlines()

@@ -14,7 +14,7 @@ from simulator.model.machine import Machine
 ADDRESS_PORT = re.compile(r"\b(\d{1,3}(?:\.\d{1,3}){3}):(\d+)\b")
 
 
-@lru_cache(256)
+@lru_cache(4096)
 def _resolve(hosts_text: str, name: str) -> str | None:
     try:
         return str(ipaddress.ip_address(name))

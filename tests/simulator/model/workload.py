@@ -84,17 +84,19 @@ class ModelWorkload:
     async def _latency(self) -> None:
         await asyncio.sleep(self._model.timing.sample("api-call"))
 
-    async def _kube(self, what: str) -> ModelKube:
+    async def _kube(self, what: str, *, reads_nodes: bool = True) -> ModelKube:
+        """Return the cluster if its API answers. Updating all Nodes for a request that each host causes would take quadratic time."""
         await self._latency()
         kube = self._model.control_planes.by_ca.get(self._ca)
         with self._model.control_planes.one_moment():
             if kube is None or not self._ready(kube) or self._parent.failing:
                 raise TransientError(f"{what}: no control-plane host answered", reason=Reason.ENDPOINT_UNREACHABLE)
-            self._model.control_planes.sync_nodes(kube, self._model.now())
+            if reads_nodes:
+                self._model.control_planes.sync_nodes(kube, self._model.now())
         return kube
 
-    async def _writable(self, what: str) -> ModelKube:
-        kube = await self._kube(what)
+    async def _writable(self, what: str, *, reads_nodes: bool = True) -> ModelKube:
+        kube = await self._kube(what, reads_nodes=reads_nodes)
         if kube.etcd.alarms:
             raise TransientError(f"{what}: 500 {NO_SPACE}", reason=Reason.ENDPOINT_UNREACHABLE)
         return kube
@@ -239,7 +241,7 @@ class ModelWorkload:
 
     async def decide(self, request: ServingRequest, *, approve: bool) -> None:
         """Approve or deny a request. After a denial, the kubelet asks for the addresses that its Node has now."""
-        kube = await self._writable(f"deciding on {request.name}")
+        kube = await self._writable(f"deciding on {request.name}", reads_nodes=not approve)
         found = kube.serving_requests.pop(request.name, None)
         if found is not None and approve:
             kube.serving[found.node] = found.names
