@@ -308,6 +308,8 @@ class Engine:
     async def _pass(self) -> Report:
         """Plan, start actions and report. Then wait until there is a reason to plan again, and return the report."""
         view, plans, began = await self._decide()
+        if self._failing_spec() is not None:
+            self._reference_watch.resume()
         self._background.observe_backups()
         self._pace.count(self, len(view.hosts))
         self._observer.to_drain = _hosts_to_drain(plans)

@@ -119,13 +119,14 @@ class Knowledge:
         in_spec = [str(host.name) for host in self.desired.spec.hosts]
         return tuple(dict.fromkeys([*in_spec, *self.state.inventory]))
 
-    def workload(self, *, on_record: bool = False) -> Workload:
+    def workload(self, view: ClusterView | None = None, *, on_record: bool = False) -> Workload:
         """Return a client of the cluster's API, through its joined control-plane hosts and its own address.
 
+        `view` is the `control_plane_view`, if the caller has just made one.
         With `on_record`, it uses the control-plane hosts of the inventory, for when no host was observed yet.
         """
         port = int(self.desired.spec.endpoint.port)
-        view = self.control_plane_view()
+        view = view or self.control_plane_view()
         foreign = foreign_members(view)
         if on_record:
             candidates = [host for host in view.hosts.values() if host.entry is not None and host.was_control_plane]

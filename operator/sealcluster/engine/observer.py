@@ -387,7 +387,8 @@ class Observer(Knowledge):
         self._finished = number
         if self.desired.deleting and self.retried_at is None:  # a volume that is in the way stays so while the API cannot be asked
             facts = replace(facts, local_volumes={**self.cluster.local_volumes, **facts.local_volumes})
-        self.cluster = facts
+        if facts != self.cluster:  # the pod network is judged again for each new object
+            self.cluster = facts
         self.api_observed = True
         for name, observation in self.observations.items():
             observation.track_node(facts.nodes.get(name), reachable=facts.reachable)

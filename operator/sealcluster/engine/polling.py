@@ -36,8 +36,10 @@ FULL_PACE = 500
 """Number of hosts in one process from which idle clusters are observed less often."""
 TURN = 10
 """Iterations of the event loop between the starts of two clusters."""
+BATCHES = 30
+"""Number of moments in each interval at which slowed clusters are observed."""
 RECORDS_ROUNDS = 5
-"""Such a cluster's records are read with at least one of this many observations of its hosts."""
+"""A slowed cluster's records are read with at least one of this many observations of its hosts."""
 
 
 class Pace:
@@ -49,6 +51,7 @@ class Pace:
 
     def __init__(self) -> None:
         self._hosts: dict[object, int] = {}
+        self._total = 0
         self._entrance = asyncio.Lock()
 
     async def await_turn(self) -> None:
@@ -62,15 +65,24 @@ class Pace:
 
     def count(self, engine: object, hosts: int) -> None:
         """Record the number of hosts of this engine, until `forget`."""
+        self._total += hosts - self._hosts.get(engine, 0)
         self._hosts[engine] = hosts
 
     def forget(self, engine: object) -> None:
         """Stop counting the hosts of an engine that has ended."""
-        self._hosts.pop(engine, None)
+        self._total -= self._hosts.pop(engine, 0)
 
     def factor(self) -> float:
         """Return the factor for the intervals of idle clusters. It is 1 at full pace."""
-        return max(1.0, sum(self._hosts.values()) / FULL_PACE)
+        return max(1.0, self._total / FULL_PACE)
+
+    def until_health_check(self, now: float) -> float:
+        """Return the seconds until an idle cluster's next health check.
+
+        Slowed clusters wake in small batches, because the same work takes much more CPU time after each sleep of the process.
+        """
+        interval = HEALTH * self.factor()
+        return interval - now % (interval / BATCHES) if self.factor() > 1 else interval
 
 
 @dataclass(eq=False, repr=False)
@@ -113,7 +125,7 @@ class Polling:
         if self.observer.network.undecided or report.awaits_add_on:
             return POLL
         if report.ready:
-            return HEALTH * self.pace.factor()
+            return self.pace.until_health_check(monotonic())
         if view.spec.paused:
             return RESYNC
         watching = bool(self.scheduler.blocked or _watched(view, plans))

@@ -30,6 +30,11 @@ class ReferenceWatch:
         self._texts = texts
         """What the engine has read last."""
         self._known: dict[tuple[str, str], str] = {}
+        self._needed = asyncio.Event()
+
+    def resume(self) -> None:
+        """Check the versions from now on, until nothing fails. In between there is no timer, which would wake an idle operator."""
+        self._needed.set()
 
     async def used(self, spec: SealClusterSpec) -> None:
         """Record the versions of the pull Secrets before they are read. From now on, any other one is a change."""
@@ -42,10 +47,14 @@ class ReferenceWatch:
         `failing_spec` returns the spec while something is failing, and otherwise None.
         """
         while True:
+            await self._needed.wait()
             await self._clock.sleep(INTERVAL)
             spec = failing_spec()
+            if spec is None:
+                self._needed.clear()
+                continue
             try:
-                if spec is not None and await self._changed(spec):
+                if await self._changed(spec):
                     log.info("a Secret or ConfigMap that the spec names has changed; retrying now")
                     wake()
             except SealError as error:  # the management plane is down; the next check will tell

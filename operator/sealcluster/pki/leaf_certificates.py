@@ -10,6 +10,7 @@ from __future__ import annotations
 import ipaddress
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Literal
 
 from sealcluster.api.conditions import Reason
@@ -118,6 +119,7 @@ def split_names(names: tuple[str, ...], what: str) -> tuple[tuple[str, ...], tup
     return tuple(dns), tuple(addresses)
 
 
+@lru_cache
 def service_address(service_subnet: str) -> str:
     """Address of the Service `kubernetes`: the first one of the service subnet."""
     return str(ipaddress.ip_network(service_subnet)[1])

@@ -10,6 +10,7 @@ from sealcluster.core.objects import field_at
 from sealcluster.core.ops import File
 from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST
 from sealcluster.core.permits import UPKEEP
+from sealcluster.core.reuse import reusable
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import is_stopping
 from sealcluster.rules.distribute_registry import REGISTRY_JOB
@@ -52,6 +53,7 @@ class Drift(NamedTuple):
         return f"{self.host}: {self.what} ({self.outcome})"
 
 
+@reusable
 def drift(view: ClusterView) -> tuple[Drift, ...]:
     """Return the drift of all hosts, without the missing manifests that a problem names."""
     found = [Drift("kube-system", f"{addon} was deleted") for addon in deleted_addons(view)]

@@ -2,7 +2,7 @@
 
 from types import SimpleNamespace
 
-from sealcluster.engine.polling import FULL_PACE, Pace, Polling
+from sealcluster.engine.polling import BATCHES, FULL_PACE, HEALTH, Pace, Polling
 
 
 def test_a_few_hosts_are_polled_at_full_pace():
@@ -41,3 +41,12 @@ def test_a_retry_that_is_due_and_cannot_start_does_not_hurry_the_loop():
     failures = {"waits": SimpleNamespace(retry_at=90.0), "backs off": SimpleNamespace(retry_at=105.0)}
     polling = Polling(SimpleNamespace(failures=failures, observations={}), None, None, None, Pace())
     assert polling._retry_times(100.0) == [105.0]
+
+
+def test_only_slowed_clusters_wake_in_batches_and_none_wakes_late():
+    pace = Pace()
+    moments = [number / 8 for number in range(90 * 8)]
+    assert set(map(pace.until_health_check, moments)) == {HEALTH}
+    pace.count("a", 6 * FULL_PACE)
+    assert len({now + pace.until_health_check(now) for now in moments}) == BATCHES
+    assert all(87 < pace.until_health_check(now) <= 90 for now in moments)

@@ -2,6 +2,7 @@
 
 from sealcluster.core.symptoms import LASTING
 from sealcluster.core.unknown import UNKNOWN
+from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.monitors.polled import Polled
@@ -18,14 +19,14 @@ class AdmissionMonitor:
         self._refusal = Polled[str]("creating a pod as a dry run", CHECK_SECONDS, retry=CHECK_SECONDS)
         self._since: float | None = float("-inf")
 
-    async def observe(self) -> str:
+    async def observe(self, view: ClusterView) -> str:
         """Return `ClusterFacts.pod_refusal`."""
-        found = await self._refusal.get(self._read)
+        found = await self._refusal.get(lambda: self._read(view))
         return "" if found is UNKNOWN else found
 
-    async def _read(self) -> str:
+    async def _read(self, view: ClusterView) -> str:
         began = monotonic()
-        refusal = await self._known.workload().pod_refusal()
+        refusal = await self._known.workload(view).pod_refusal()
         # A webhook that never answers holds each reading up, and other observations must get their turn.
         self._refusal.interval = (RECHECK_SECONDS if refusal else CHECK_SECONDS) + 2 * (monotonic() - began)
         if not refusal:

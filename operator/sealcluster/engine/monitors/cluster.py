@@ -56,8 +56,9 @@ class ClusterProbes:
         """Observe the cluster's API, and return its facts. They are empty while the cluster does not exist."""
         known = self._known
         facts = ClusterFacts()
-        if known.pki is not None and known.control_plane_view().joined_control_plane:
-            facts = await known.workload().facts()
+        view = known.control_plane_view()
+        if known.pki is not None and view.joined_control_plane:
+            facts = await known.workload(view).facts()
         if not facts.reachable:
             return facts
         if known.state.hardened:
@@ -68,7 +69,7 @@ class ClusterProbes:
             facts = replace(facts, kubeadm_version="" if version is UNKNOWN else version)
         facts = replace(
             facts,
-            pod_refusal=await self._admission.observe(),
+            pod_refusal=await self._admission.observe(view),
             stale_leases=await self._leases.observe(view),
             deprecated_apis=await self._deprecated_apis.observe(view, facts),
             stored_settings=await self._stored_settings.observe(view),

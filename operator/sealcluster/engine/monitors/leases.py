@@ -31,7 +31,7 @@ class LeaseMonitor:
         return {} if found is UNKNOWN else found
 
     async def _read(self, view: ClusterView) -> dict[str, str]:
-        workload = self._known.workload()
+        workload = self._known.workload(view)
         leases = await workload.leader_leases()
         former, self._former = self._former, leases
         old = [name for name, lease in leases.items() if _is_old(view, name, lease)]
