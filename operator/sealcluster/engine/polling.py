@@ -34,7 +34,7 @@ RETEST = 10.0
 """Seconds between observations of a host that has failed a test."""
 FULL_PACE = 500
 """Number of hosts in one process from which idle clusters are observed less often."""
-TURN = 10
+TURN = 50
 """Iterations of the event loop between the starts of two clusters."""
 BATCHES = 30
 """Number of moments in each interval at which slowed clusters are observed."""

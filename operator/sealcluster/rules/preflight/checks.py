@@ -17,7 +17,6 @@ from sealcluster.api.scalars import MAX_NAME_IN_CERTIFICATE
 from sealcluster.core.facts import HostFacts, Owner
 from sealcluster.core.host_view import HostView
 from sealcluster.core.observed_cluster import MAX_SKEW
-from sealcluster.core.reuse import reusable
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
 from sealcluster.rules.kubelet_settings import effective_setting
@@ -44,7 +43,6 @@ CGROUP_V2_SINCE = 35
 """Kubernetes minor from which kubelet refuses cgroup v1, unless its configuration has ``failCgroupV1: false``."""
 
 
-@reusable
 def preflight(view: ClusterView) -> tuple[Check, ...]:
     """Run all checks on every desired host that is reachable, and return the lines of the report."""
     observed = [(host, host.facts) for host in view.desired if host.facts is not None]
