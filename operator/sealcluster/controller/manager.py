@@ -44,7 +44,7 @@ class Manager:
         """The Lease that this operator renews, as NAMESPACE/NAME; empty if there is none. Set it before the first event."""
         self._durations = PhaseDurations()
         self._pace = Pace()
-        gc.set_threshold(YOUNG_OBJECTS)
+        gc.set_threshold(max(YOUNG_OBJECTS, gc.get_threshold()[0]))
         self._shards = ALL_SHARDS
         self._objects: dict[tuple[str, str], Body] = {}
         """All SealClusters, by namespace and name. Those of other operators may become ours at any time."""
