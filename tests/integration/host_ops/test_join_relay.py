@@ -96,3 +96,34 @@ async def test_neither_a_missing_proxy_nor_a_failed_pull_fails_the_join(m1, port
     with socket.create_server((BALANCER, port)):
         await end_join(m1, join)
     assert m1.file("/pulled").read_text() == "registry.example/agent:v1\n"
+
+
+CURL = """#!/bin/sh
+cd @ROOT@
+case $* in
+*'"$patch":"delete"'*/nodes/m1/status) echo removed >condition ;;
+*AwaitingFlannel*/nodes/m1/status) echo '"AwaitingFlannel"' >condition ;;
+*/nodes/m1) cat condition ;;
+*) exit 22 ;;
+esac
+"""
+
+
+@pytest.mark.parametrize(("reported", "left"), [('"FlannelIsUp"', '"FlannelIsUp"'), ('"AwaitingFlannel"', "removed"), (None, "removed")])
+async def test_pods_are_kept_away_until_flannel_runs_but_not_beyond_the_join(m1, port, reported, left):
+    def write(path, text="x"):
+        m1.file(path).parent.mkdir(parents=True, exist_ok=True)
+        m1.file(path).write_text(text)
+
+    m1.box.tool("curl", CURL.replace("@ROOT@", str(m1.box.root)))
+    write("/condition", "")
+    join = await begin_join(m1, port, images=("registry.example/flannel-io/flannel:v1",))
+    write("/etc/kubernetes/kubelet.conf")
+    write("/var/lib/kubelet/pki/kubelet-client-current.pem")
+    wait_for(lambda: "AwaitingFlannel" in m1.file("/condition").read_text(), "the condition")
+    if reported:
+        write("/condition", reported)
+        write("/run/flannel/subnet.env")
+    with socket.create_server((BALANCER, port)):
+        await end_join(m1, join)
+    assert m1.file("/condition").read_text().strip() == left

@@ -1,0 +1,51 @@
+# Keeps pods from a new worker until Flannel runs there. The Node is Ready some seconds earlier, and the kubelet would try a pod that comes in between
+# again only after 10 to 15 seconds. The scheduler heeds the Node's condition NetworkUnavailable, and Flannel's and kube-proxy's pods tolerate it.
+flannel_file=$R/run/flannel/subnet.env
+kubelet_pem=$R/var/lib/kubelet/pki/kubelet-client-current.pem
+holding=''
+
+# ask_about_node <path below the Node> <option of curl>...: kubectl would read the status before a patch, which a kubelet may not.
+ask_about_node() {
+	url=https://$api_name:$api_port/api/v1/nodes/$own_node$1
+	shift
+	curl -q -s -S -f --noproxy '*' --max-time 5 --cacert "$R/etc/kubernetes/pki/ca.crt" --cert "$kubelet_pem" "$@" "$url"
+}
+
+# patch_condition <its fields in JSON>
+patch_condition() {
+	ask_about_node /status -o /dev/null -X PATCH -H 'Content-Type: application/strategic-merge-patch+json' \
+		-d "{\"status\":{\"conditions\":[{\"type\":\"NetworkUnavailable\",$1}]}}"
+}
+
+# hold_pods <the pod network's images>: sets the condition in the background, as soon as the kubelet has registered.
+hold_pods() {
+	case $1 in */flannel:*) ;; *) return 0 ;; esac
+	[ ! -s "$flannel_file" ] && command -v curl >/dev/null && read -r _ own_node <"$S/owner" || return 0
+	(
+		until [ -e "$R/etc/kubernetes/kubelet.conf" ]; do sleep 0.5; done
+		for _ in $(seq 20); do
+			sleep 0.5
+			[ -e "$kubelet_pem" ] && patch_condition '"status":"True","reason":"AwaitingFlannel"' && exit
+		done
+		exit 1
+	) >/dev/null 2>&1 &
+	holding=$!
+}
+
+# Waits some seconds for Flannel, and removes the condition unless Flannel has set its own. Fails if ours may still be there.
+admit_pods() {
+	[ -n "$holding" ] && wait "$holding" || return 0
+	for _ in $(seq 50); do
+		[ ! -s "$flannel_file" ] || break
+		sleep 0.3
+	done
+	# shellcheck disable=SC2016 # $patch is a directive of Kubernetes
+	for _ in $(seq 20); do
+		if answer=$(ask_about_node ''); then
+			case $answer in *'"AwaitingFlannel"'*) ;; *) return 0 ;; esac
+			patch_condition '"$patch":"delete"' && return
+		fi
+		sleep 2
+	done
+	return 1
+}
