@@ -35,9 +35,9 @@ job_lives() {
 	return 1
 }
 
-# latest_entries [exec]: the latest journal entry of each step, in journal order. Timestamps cannot give the order, because clocks may jump.
+# The latest journal entry of each step, in journal order. Timestamps cannot give the order, because clocks may jump.
 latest_entries() {
-	"$@" awk '$1 == "j1" && NF == 8 && $8 == "." { last[$4] = NR; line[NR] = $0 }
+	awk '$1 == "j1" && NF == 8 && $8 == "." { last[$4] = NR; line[NR] = $0 }
 		END { for (s in last) keep[last[s]] = 1; for (i = 1; i <= NR; i++) if (i in keep) print line[i] }' "$S/journal"
 }
 

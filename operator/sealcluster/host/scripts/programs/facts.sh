@@ -131,7 +131,7 @@ for f in "$S/kubelet-former/config.yaml" "$R/var/lib/kubelet/config.yaml"; do
 done
 section journal
 entries=''
-[ ! -r "$S/journal" ] || entries=$(latest_entries exec)
+[ ! -r "$S/journal" ] || entries=$(latest_entries)
 printf '%s\n' "$entries"
 section jobs
 running=''
