@@ -102,20 +102,23 @@ CURL = """#!/bin/sh
 cd @ROOT@
 case $* in
 *'"$patch":"delete"'*/nodes/m1/status) echo removed >condition ;;
-*AwaitingFlannel*/nodes/m1/status) echo '"AwaitingFlannel"' >condition ;;
+*AwaitingFlannel*/nodes/m1/status) echo '"AwaitingFlannel"' >condition; exit @CODE@ ;;
 */nodes/m1) cat condition ;;
 *) exit 22 ;;
 esac
 """
 
 
-@pytest.mark.parametrize(("reported", "left"), [('"FlannelIsUp"', '"FlannelIsUp"'), ('"AwaitingFlannel"', "removed"), (None, "removed")])
-async def test_pods_are_kept_away_until_flannel_runs_but_not_beyond_the_join(m1, port, reported, left):
+@pytest.mark.parametrize(
+    ("reported", "left", "curl_code"),
+    [('"FlannelIsUp"', '"FlannelIsUp"', 0), ('"AwaitingFlannel"', "removed", 0), (None, "removed", 0), (None, "removed", 28)],
+)
+async def test_pods_are_kept_away_until_flannel_runs_but_not_beyond_the_join(m1, port, reported, left, curl_code):
     def write(path, text="x"):
         m1.file(path).parent.mkdir(parents=True, exist_ok=True)
         m1.file(path).write_text(text)
 
-    m1.box.tool("curl", CURL.replace("@ROOT@", str(m1.box.root)))
+    m1.box.tool("curl", CURL.replace("@ROOT@", str(m1.box.root)).replace("@CODE@", str(curl_code)))
     write("/condition", "")
     join = await begin_join(m1, port, images=("registry.example/flannel-io/flannel:v1",))
     write("/etc/kubernetes/kubelet.conf")

@@ -32,19 +32,27 @@ hold_pods() {
 	holding=$!
 }
 
-# Waits some seconds for Flannel, and removes the condition unless Flannel has set its own. Fails if ours may still be there.
+# Removes the condition, unless Flannel has set its own.
+# shellcheck disable=SC2016 # $patch is a directive of Kubernetes
+remove_condition() {
+	answer=$(ask_about_node '') || return 1
+	case $answer in *'"AwaitingFlannel"'*) patch_condition '"$patch":"delete"' ;; esac
+}
+
+# Waits some seconds for Flannel, and lets pods in. Fails if the condition was set and cannot be removed.
 admit_pods() {
-	[ -n "$holding" ] && wait "$holding" || return 0
+	[ -n "$holding" ] || return 0
+	if ! wait "$holding"; then
+		# A request may have arrived although its answer was lost. A host whose curl cannot ask at all must still join.
+		remove_condition || printf 'the conditions of the Node cannot be checked\n'
+		return 0
+	fi
 	for _ in $(seq 50); do
 		[ ! -s "$flannel_file" ] || break
 		sleep 0.3
 	done
-	# shellcheck disable=SC2016 # $patch is a directive of Kubernetes
 	for _ in $(seq 20); do
-		if answer=$(ask_about_node ''); then
-			case $answer in *'"AwaitingFlannel"'*) ;; *) return 0 ;; esac
-			patch_condition '"$patch":"delete"' && return
-		fi
+		remove_condition && return
 		sleep 2
 	done
 	return 1
