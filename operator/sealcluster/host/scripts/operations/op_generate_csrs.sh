@@ -46,7 +46,7 @@ while read -r path; do
 		request_of "$path" "$used"
 	elif ! [ -s "$requests/$path.csr" ] || ! { [ -s "$requests/$path.key" ] || [ -s "$requests/$path" ]; }; then
 		mv "$fresh/$path.csr" "$requests/$path.csr" || full
-		[ ! -e "$requests/$path.sum" ] || rm -f "$requests/$path.sum"
+		rm -f "$requests/$path.sum"
 		case $path in
 		*.conf)
 			mv "$fresh/$path" "$requests/$path" || full

@@ -24,7 +24,7 @@ while read -r number name; do
 		if ! [ -s "$base" ] || ! grep -q 'client-key-data:' "$base"; then base=$requests/$name; fi
 		[ -s "$base" ] || fail "completing $name: the host has neither this file nor a request for it" 66
 		new=$etc/.$name.new
-		[ ! -e "$new" ] || rm -f "$new"
+		rm -f "$new"
 		# The file contains a private key, so it must never be readable by others.
 		(
 			umask 077

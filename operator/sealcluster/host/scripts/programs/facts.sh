@@ -232,8 +232,8 @@ if [ -n "$PROBE" ]; then
 		wait
 	})
 	printf '%s\n' "$replies"
-	# The newest container of a load balancer that does not answer, and its last lines. Load balancers end the list.
-	[ "${PROBE%.yaml}" = "$PROBE" ] || printf '%s\n' "$PROBE" | while read -r address port manifest; do
+	# The newest container of a load balancer that does not answer, and its last lines.
+	printf '%s\n' "$PROBE" | while read -r address port manifest; do
 		[ -n "$manifest" ] && [ -e "$R/etc/kubernetes/manifests/$manifest" ] || continue
 		case $newline$replies$newline in *"$newline$address $port$newline"*) continue ;; esac
 		pod=$(timeout 3 crictl pods -q --state ready --label "component=${manifest%.yaml}" | head -n 1)
