@@ -45,6 +45,8 @@ class ActionType:
     """It has no default, so that no new action passes the gate by oversight."""
     changes_members: bool = False
     """True if it adds or readdresses a member of etcd. Two phases may plan such actions in one pass, and only one of them starts."""
+    overlaps: bool = False
+    """True if its phase may begin the next action of this type before this one ends. Its host is observed meanwhile, to tell when."""
     permit: Permit | None = None
     """When it may run, if that differs from `Phase.permit`."""
 

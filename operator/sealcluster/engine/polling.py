@@ -7,7 +7,6 @@ import zlib
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from sealcluster.core.journal_steps import JOIN_JOB
 from sealcluster.core.plan import PhasePlan
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
@@ -170,8 +169,7 @@ class Polling:
         under_repair = {name for name in self._under_repair(view, report) if now - known[name].observed_at >= REPAIR}
         stale = {name for name, seen in known.items() if now - seen.observed_at >= RESYNC}
         due = (watched | failing | under_repair | stale) - self.scheduler.hosts
-        # The next control-plane host waits for a vote, which comes in the middle of a join.
-        due |= watched & {each.host for each in self.scheduler.running.values() if each.type.changes_members and each.job == JOIN_JOB}
+        due |= watched & {each.host for each in self.scheduler.running.values() if each.type.overlaps}
         self.background.observe_hosts(sorted(due | self._hosts_to_probe(now)))
         if view.initialized:
             self.background.observe_cluster()

@@ -13,7 +13,6 @@ from dataclasses import dataclass, replace
 
 from sealcluster.core.activities import Activity
 from sealcluster.core.errors import Fenced, SealError, StateConflict
-from sealcluster.core.journal_steps import JOIN_JOB
 from sealcluster.core.permits import Input, Permit
 from sealcluster.core.plan import Action, PhasePlan
 from sealcluster.core.ports import Progress
@@ -103,9 +102,11 @@ class Scheduler:
         return self.planner.phases[action.phase].permit_of(view, action)
 
     def _change_of_members(self, action: Action) -> Action | None:
-        """Return the running change of etcd's members that this one must wait for. The phase of the joins orders those itself."""
+        """Return the running change of etcd's members that this one must wait for."""
         changes = (other for other in self.running.values() if other.type.changes_members)
-        return next((other for other in changes if not other.job == action.job == JOIN_JOB), None)
+        if action.type.overlaps:
+            changes = (other for other in changes if other.type is not action.type)
+        return next(changes, None)
 
     async def finish(self, view: ClusterView, actions: Sequence[Action]) -> None:
         """Carry out these actions concurrently, after all others were stopped."""

@@ -36,7 +36,9 @@ from sealcluster.rules.preflight.network import closed_ports
 from sealcluster.rules.pull_container_images import pulled_or_failed
 
 _JOINING = HOST_WORK.also_during(Activity.REMOVAL).needing(Input.API_SERVER_FILES, Input.REGISTRY_FILES)
-JOIN = ActionType("join", "join the control plane", Stops.NOTHING, changes_members=True, permit=_JOINING.needing(Input.KUBEADM_CONFIG))
+JOIN = ActionType(
+    "join", "join the control plane", Stops.NOTHING, changes_members=True, overlaps=True, permit=_JOINING.needing(Input.KUBEADM_CONFIG)
+)
 DROP = ActionType("drop", "remove the stale etcd member of {subject}", Stops.MEMBER)
 WHY = "it is not part of the control plane"
 
