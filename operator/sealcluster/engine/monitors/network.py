@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ipaddress
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
@@ -15,6 +14,7 @@ from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, NETWORK_CHANGING_
 from sealcluster.core.network_facts import NetworkObjects, NetworkQuery, Outcome, PodProbe, UnreadyPod
 from sealcluster.core.pod_network import Finding, NetworkEvidence, NetworkVerdict, Target, is_missing, judge
 from sealcluster.core.state import StateRecord
+from sealcluster.pki.leaf_certificates import service_address
 
 ROUTINE = 40.0
 """Seconds after which a host's next observation includes a probe, and the API's objects are read again."""
@@ -218,7 +218,7 @@ class NetworkMonitor:
             return None
         network = self._inputs.spec.network
         targets = dict(self._remote_targets(name))
-        service = str(ipaddress.ip_network(network.service_subnet)[1])
+        service = service_address(network.service_subnet)
         dns_name = f"kubernetes.default.svc.{network.dns_domain}"
         query = NetworkQuery(tuple(targets), service, self._dns_address, dns_name, self._objects.policy_namespaces)
         targets[service] = Target.SERVICE, ""
