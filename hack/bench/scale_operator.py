@@ -1,6 +1,7 @@
 """Operator process of the benchmark: manager, engines, Kubernetes client and metrics, without SSH, TLS and kopf's watch."""
 
 import asyncio
+import gc
 import pickle
 import random
 import sys
@@ -15,6 +16,7 @@ from sealcluster.controller.logs import configure
 from sealcluster.controller.manager import Manager
 from sealcluster.controller.metrics import Metrics
 from sealcluster.controller.probes import serve_probes
+from sealcluster.controller.runner import YOUNG_OBJECTS
 from sealcluster.controller.settings import Settings
 from sealcluster.core.ports import Management
 from sealcluster.engine import Ports
@@ -84,4 +86,5 @@ async def operate(model: Path, wire: str) -> None:
 
 if __name__ == "__main__":
     configure("console", "WARNING")
+    gc.set_threshold(YOUNG_OBJECTS)
     asyncio.run(operate(Path(sys.argv[1]), sys.argv[2]))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import gc
 import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
@@ -19,9 +18,6 @@ from sealcluster.engine import Report
 from sealcluster.engine.polling import Pace
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.packed_status import with_packed_status
-
-YOUNG_OBJECTS = 10_000
-"""New objects after which the garbage collector runs. With Python's default, new facts keep causing walks over all clusters."""
 
 
 @dataclass(eq=False, repr=False)
@@ -44,7 +40,6 @@ class Manager:
         """The Lease that this operator renews, as NAMESPACE/NAME; empty if there is none. Set it before the first event."""
         self._durations = PhaseDurations()
         self._pace = Pace()
-        gc.set_threshold(max(YOUNG_OBJECTS, gc.get_threshold()[0]))
         self._shards = ALL_SHARDS
         self._objects: dict[tuple[str, str], Body] = {}
         """All SealClusters, by namespace and name. Those of other operators may become ours at any time."""

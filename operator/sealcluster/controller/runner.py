@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import logging
 import signal
 import time
@@ -44,10 +45,14 @@ ManagerFactory = Callable[[KubeClient], Manager]
 
 log = logging.getLogger(__name__)
 
+YOUNG_OBJECTS = 10_000
+"""New objects after which the garbage collector runs. With Python's default, new facts keep causing walks over all clusters."""
+
 
 def run_operator(factory: ManagerFactory, settings: Settings) -> int:
     """Configure logs and run until SIGTERM or SIGINT. Returns the exit code of the process."""
     configure(settings.log_format, settings.log_level)
+    gc.set_threshold(YOUNG_OBJECTS)
     try:
         asyncio.run(_run_until_signal(Operator(factory, settings)))
     except SealError as error:
