@@ -135,6 +135,19 @@ async def test_what_we_wrote_is_found_again(m1):
     assert (await port.facts(FactsQuery())).files["/etc/b"].actual is None
 
 
+async def test_managed_files_are_read_also_if_their_paths_exceed_a_command_line(m1):
+    port = m1.port()
+    await port.run(job(Claim("c1", "m1"), "claim"), 1, OURS)
+    await port.run(job(PutFiles((File("/etc/a file", b"one"),)), "files"), 1, OURS)
+    deleted = [f"/etc/{number:0200}" for number in range(11_000)]
+    with m1.file("/var/lib/sealcluster/managed").open("a") as managed:
+        managed.writelines(f"{digest('two')}  {path}\n" for path in deleted)
+    facts = await port.facts(FactsQuery(files=("/etc/hosts",)))
+    assert facts.files["/etc/a file"] == ManagedFile(digest("one"), digest("one"))
+    assert facts.files[deleted[-1]] == ManagedFile(digest("two"), None)
+    assert facts.files["/etc/hosts"].actual == digest(m1.file("/etc/hosts").read_text())
+
+
 async def test_container_images_are_read_from_static_pods(m1):
     servers = ("10.0.0.1:6443",)
     lvscare = lvscare_files(image="ghcr.io/labring/lvscare:v4.3.7", vip="10.103.97.2", port=6443, api_servers=servers, node_ip="10.0.0.9")

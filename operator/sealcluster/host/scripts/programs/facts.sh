@@ -178,6 +178,11 @@ section digests
 	set -- etc/kubernetes/pki/api-server/*.yaml
 	set -f
 	IFS=$newline paths=$FILES
+	# A long list would take the shell long, and may not fit into one command line.
+	if [ "${#managed}" -gt 30000 ]; then
+		printf '%s\n' "$managed" | cut -c 68- | tr '\n' '\000' | xargs -0 sha256sum --
+		managed=''
+	fi
 	for line in $managed; do paths=$paths$newline${line#*/}; done
 	exec sha256sum -- $paths "$@"
 ) 2>/dev/null
