@@ -107,7 +107,7 @@ class Model:
     def changing_members(self, kube: ModelKube, machine_name: str) -> Iterator[None]:
         """Record a violation if two control-plane hosts change their etcd membership at the same time."""
         busy = self._changing.setdefault(kube.etcd.id, [])
-        if busy and not self.may_lose_quorum(kube):
+        if busy and kube.owner not in self.deleting:
             self.violate(f"{machine_name}: changes the control plane while {busy[0]} does")
         busy.append(machine_name)
         try:
