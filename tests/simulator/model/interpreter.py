@@ -15,6 +15,7 @@ from simulator.model import (  # noqa: F401 - they fill MODELS
     foreign,
     image_content,
     kubeadm,
+    kubeadm_settings,
     safeguard_ops,
     sickness,
 )

@@ -1,4 +1,4 @@
-"""Model of kubeadm: effects of `init`, `join`, `upgrade`, new settings and `reset` on a machine and its cluster."""
+"""Model of kubeadm: effects of `init`, `join`, `upgrade` and `reset` on a machine and its cluster."""
 
 from __future__ import annotations
 
@@ -6,13 +6,9 @@ import asyncio
 import contextlib
 import copy
 import hashlib
-from collections.abc import Iterator
 
 from sealcluster.core.images import version_numbers
 from sealcluster.core.ops import (
-    FILES_REFUSED,
-    KUBELET_REFUSED,
-    KubeadmConfigure,
     KubeadmInit,
     KubeadmJoin,
     KubeadmReset,
@@ -29,7 +25,6 @@ from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.kube import ModelKube, Taint
 from simulator.model.machine import (
     ADMIN_CONF,
-    API_SERVER_CRASHES,
     ETCD_DATA,
     KUBELET,
     KUBELET_AUTHORITY,
@@ -88,29 +83,29 @@ def missing_authorities(machine: Machine) -> list[str]:
 def write_manifests(run: Execution, kube: ModelKube) -> None:
     """Write the static pods of the control plane. etcd's manifest follows when its member is added."""
     for name in sorted(CONTROL_PLANE_MANIFESTS - {"etcd.yaml"}):
-        _write_manifest(run.machine, kube, name, kube.version)
+        write_manifest(run.machine, kube, name, kube.version)
 
 
-def _write_manifest(machine: Machine, kube: ModelKube, name: str, version: str) -> None:
+def write_manifest(machine: Machine, kube: ModelKube, name: str, version: str) -> None:
     """Write a static pod from the configuration that the cluster stores."""
     flags = api_server_files.flags(machine, kube.api_server_files) if name == "kube-apiserver.yaml" else b""
-    manifest = _manifest(kube, name, version) + flags
+    manifest = manifest_of(kube, name, version) + flags
     if name == "etcd.yaml":  # an upgrade keeps the quota that etcd runs with
         quota = {flag: value for flag, value in etcd_tuning.of(machine).items() if flag == etcd_tuning.QUOTA}
-        manifest = etcd_tuning.with_flags(manifest, _stored_etcd_flags(kube) | quota)
+        manifest = etcd_tuning.with_flags(manifest, stored_etcd_flags(kube) | quota)
     machine.files.write(f"{MANIFESTS}/{name}", manifest, 0o600)
 
 
-def _manifest(kube: ModelKube, name: str, version: str) -> bytes:
+def manifest_of(kube: ModelKube, name: str, version: str) -> bytes:
     return f"# cluster {kube.etcd.id}\n    image: registry.k8s.io/{name.removesuffix('.yaml')}:{version}\n".encode()
 
 
 def _etcd_manifest(kube: ModelKube, machine: Machine) -> bytes:
-    manifest = _manifest(kube, "etcd.yaml", _etcd_tag(machine.files.text("/usr/bin/kubeadm").split(), kube.version))
-    return etcd_tuning.with_flags(manifest, _stored_etcd_flags(kube))
+    manifest = manifest_of(kube, "etcd.yaml", _etcd_tag(machine.files.text("/usr/bin/kubeadm").split(), kube.version))
+    return etcd_tuning.with_flags(manifest, stored_etcd_flags(kube))
 
 
-def _stored_etcd_flags(kube: ModelKube) -> dict[str, str]:
+def stored_etcd_flags(kube: ModelKube) -> dict[str, str]:
     return etcd_tuning.configured((kube.settings or kube.first_settings).encode())
 
 
@@ -429,7 +424,7 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
         api_server_files.fetch(machine, kube)
         leave(run, etcd=True)
         for name, tag in sorted(tags.items()):
-            _write_manifest(machine, kube, name, tag)
+            write_manifest(machine, kube, name, tag)
             await run.spend(0.1)
         await come_back(run)
         if op.first:
@@ -443,136 +438,6 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
     await run.spend(0.3)
     for part in op.parts:
         machine.drop_part(part)
-
-
-@simulates(KubeadmConfigure, seconds=(5.0, 30.0))
-async def configure(run: Execution, op: KubeadmConfigure) -> None:
-    """Store changed documents in the cluster, then apply them to this machine."""
-    try:
-        await _configure(run, op)
-    except Failed as error:
-        differs = any(run.machine.files.read(f"{MANIFESTS}/{name}") != kept for name, kept in run.machine.manifest_copies.items())
-        if differs and error.rc not in (FILES_REFUSED, KUBELET_REFUSED):
-            error.rc = 125
-        raise
-
-
-async def _configure(run: Execution, op: KubeadmConfigure) -> None:
-    machine, planes = run.machine, run.model.control_planes
-    kube = planes.of(machine)
-    if machine.files.exists(ON_TRIAL):
-        machine.files.write(RESTARTING, b"")
-    _undo_interrupted_etcd_trial(machine)
-    api_server_files.put(machine, op.files)
-    _undo_interrupted_trial(machine)
-    machine.files.remove(ON_TRIAL)
-    kubelet.begin_change(machine, op.states)
-    kubelet.put_patches(machine, op.kubelet)
-    await come_back(run, 90.0)
-    if kube is not None and op.trial:
-        await _try_settings(run, kube, op.trial)
-    if kube is None or not planes.api_at(machine, kube.domain, kube.port, kube, run.now):
-        raise Failed(1, "error execution phase preflight: the API server does not answer")
-    if op.config:
-        kubelet.keep_stored(machine, kube)
-        api_server_files.store(machine, kube, op.config)
-        version = configs.read_init(op.config, machine.hostname, machine.address).version
-        if version_numbers(version)[:2] != version_numbers(api_server_version(machine))[:2]:
-            run.model.violate(f"{machine.name}: kubeadm {version} writes the static pods of {api_server_version(machine)}")
-        kube.settings, kube.version = op.config.decode(), version
-    await run.spend(0.3)
-    if op.config:
-        await _tune_etcd(run, _stored_etcd_flags(kube))
-        with _replacing_api_server(machine):
-            _write_manifest(machine, kube, "kube-apiserver.yaml", kube.version)
-            await run.until(CONTROL_PLANE_TIMEOUT, "waiting for the new API server", lambda: planes.api_up(machine, kube, run.now))
-        api_server_files.remove_unused(machine)
-    kubelet.write_config(machine, kube)
-    await kubelet.end_change(run, kube)
-
-
-@contextlib.contextmanager
-def _replacing_api_server(machine: Machine) -> Iterator[None]:
-    """Put the former manifest back if the block fails, and renew the copies if it succeeds."""
-    former = machine.files.read(api_server_files.MANIFEST) or b""
-    try:
-        yield
-    except Failed:
-        machine.files.write(api_server_files.MANIFEST, former, 0o600)
-        raise
-    machine.healthy_manifests = {}
-    copy_manifests(machine)
-
-
-async def _try_settings(run: Execution, kube: ModelKube, config: bytes) -> None:
-    """Start etcd and the API server with this configuration. Only an interruption leaves the mark of the trial."""
-    run.machine.files.write(ON_TRIAL, b"")
-    try:
-        await _tune_etcd(run, etcd_tuning.configured(config))
-        await _try_files(run, kube, config)
-    except Failed:
-        run.machine.files.remove(ON_TRIAL)
-        raise
-    run.machine.files.remove(ON_TRIAL)
-
-
-def _undo_interrupted_trial(machine: Machine) -> None:
-    working, present = machine.manifest_copies.get("kube-apiserver.yaml"), machine.files.read(api_server_files.MANIFEST) or b""
-    if machine.files.exists(RESTARTING) and working and api_server_files.named(working) != api_server_files.named(present):
-        machine.files.write(api_server_files.MANIFEST, working, 0o600)
-
-
-def _undo_interrupted_etcd_trial(machine: Machine) -> None:
-    working = machine.manifest_copies.get("etcd.yaml")
-    if machine.files.exists(RESTARTING) and working and etcd_tuning.in_manifest(working) != etcd_tuning.of(machine):
-        etcd_tuning.put(machine, etcd_tuning.in_manifest(working))
-
-
-async def _tune_etcd(run: Execution, flags: dict[str, str]) -> None:
-    """Start etcd with these flags. If it crashes, put its former ones back."""
-    machine = run.machine
-    former = etcd_tuning.of(machine)
-    if flags == former:
-        return
-    leave(run, etcd=True)
-    etcd_tuning.put(machine, flags)
-    if refusal := etcd_tuning.refusal(flags):
-        machine.units.start("kubelet", run.now)
-        await run.spend(1.0)
-        etcd_tuning.put(machine, former)
-        await come_back(run, 90.0)
-        kubelet.cancel_change(machine)
-        raise Failed(FILES_REFUSED, f"etcd keeps crashing (exit code 1): {refusal}")
-    try:
-        await come_back(run)
-    except Failed:
-        etcd_tuning.keep_copy(machine)
-        raise
-    etcd_tuning.keep_copy(machine)
-
-
-async def _try_files(run: Execution, kube: ModelKube, config: bytes) -> None:
-    """Start the API server with the files that this configuration names. If it crashes, put its former manifest back."""
-    machine = run.machine
-    former = machine.files.read(api_server_files.MANIFEST) or b""
-    version = configs.documents(config)["ClusterConfiguration"]["kubernetesVersion"]
-    staged = _manifest(kube, "kube-apiserver.yaml", version) + api_server_files.flags(machine, api_server_files.named(config))
-    if staged == former:
-        return
-    leave(run, etcd=False)
-    if not staged.endswith(API_SERVER_CRASHES):
-        with _replacing_api_server(machine):
-            machine.files.write(api_server_files.MANIFEST, staged, 0o600)
-            await come_back(run)
-        return
-    machine.files.write(api_server_files.MANIFEST, staged, 0o600)
-    machine.units.start("kubelet", run.now)
-    await run.spend(1.0)
-    machine.files.write(api_server_files.MANIFEST, former, 0o600)
-    await come_back(run, 90.0)
-    api_server_files.remove_unused(machine)
-    kubelet.cancel_change(machine)
-    raise Failed(FILES_REFUSED, f'kube-apiserver keeps crashing (exit code 1): unknown field "{api_server_files.UNKNOWN_FIELD}"')
 
 
 def _check_versions(run: Execution, kube: ModelKube, version: str) -> None:
