@@ -125,7 +125,8 @@ def run_baseline(masters: int, workers: int, *, upgrade: bool) -> dict[str, floa
     try:
         result = baseline.run(lab, *names(masters, workers), version=OLDER if upgrade else VERSION)
         if upgrade:
-            result = baseline.upgrade(lab, *names(masters, workers), version=VERSION)
+            with _client(lab):  # the same load as beside the operator
+                result = baseline.upgrade(lab, *names(masters, workers), version=VERSION)
         return {"baseline_s": result.seconds, "baseline_cpu_s": result.cpu_seconds, "baseline_processes": result.processes}
     finally:
         take_down("bench")
@@ -158,11 +159,19 @@ def run_upgrade(masters: int, workers: int, *, timeline: bool) -> dict[str, floa
         _first_pass(setup.home, masters + workers)
         _until_quiet()
         rootfs["ref"] = rootfs["ref"].replace(OLDER, VERSION)
-        lookup = "kubectl --kubeconfig /etc/kubernetes/admin.conf get service hello -o jsonpath={.spec.clusterIP}"
-        address = setup.lab.machines["m1"].exec(lookup).stdout.decode()
-        with ServiceClient(setup.lab.machines["w1"], f"http://{address}/") as client:
+        with _client(setup.lab) as client:
             used = _measure_apply(setup, document, timeline=timeline)
         return used | {"requests": int(client.asked), "repeated_requests": client.retries, "failed_requests": len(client.lost)}
+
+
+def _client(lab: Lab) -> ServiceClient:
+    """Gives the application a PDB, and returns a client that keeps asking it from a worker."""
+    first, kubectl = lab.machines["m1"], "kubectl --kubeconfig /etc/kubernetes/admin.conf"
+    first.exec(f"{kubectl} rollout status deployment/hello --timeout=50s")
+    # The first worker's drain puts both replicas on the second one. Without a PDB, any drain of that one evicts them together.
+    first.exec(f"{kubectl} create poddisruptionbudget hello --selector=app=hello --min-available=1")
+    address = first.exec(kubectl + " get service hello -o jsonpath={.spec.clusterIP}").stdout.decode()
+    return ServiceClient(lab.machines["w1"], f"http://{address}/")
 
 
 def _measure_apply(setup: Setup, document: dict[str, Any], *, timeline: bool) -> dict[str, float]:
@@ -326,7 +335,7 @@ COLUMNS = (
 
 
 def _median(scenario: str, runs: int, *, timeline: bool) -> dict[str, Any]:
-    """Runs one scenario several times. Returns the median of each figure, and prints each run to stderr."""
+    """Runs one scenario several times. Returns their summary, and prints each run to stderr."""
     size, upgrade = SCENARIOS[scenario], scenario.startswith("upgrade")
     results = []
     for number in range(runs):
@@ -340,7 +349,13 @@ def _median(scenario: str, runs: int, *, timeline: bool) -> dict[str, Any]:
         result["more_processes"] = result["processes"] - result["baseline_processes"]
         results.append(result)
         print(json.dumps({"scenario": scenario, **{key: round(value, 2) for key, value in result.items()}}), file=sys.stderr)
-    return {"scenario": scenario, **{key: statistics.median(result[key] for result in results if key in result) for key in results[0]}}
+    return {"scenario": scenario, **summary(results)}
+
+
+def summary(results: list[dict[str, float]]) -> dict[str, float]:
+    """Returns the median of each figure. Requests are added up, because a median would hide the failures of one run."""
+    figures = {key: [result[key] for result in results if key in result] for key in results[0]}
+    return {key: sum(values) if key.endswith("requests") else statistics.median(values) for key, values in figures.items()}
 
 
 if __name__ == "__main__":
