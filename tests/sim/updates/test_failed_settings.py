@@ -4,7 +4,7 @@ import pytest
 
 from sealcluster.core.journal_steps import SETTINGS_JOB
 from sim.simulate import cluster, simulate
-from simulator.model import kubeadm, kubelet
+from simulator.model import kubeadm_settings, kubelet
 from simulator.model.api_server_files import MANIFEST
 from simulator.model.execution import Failed
 
@@ -52,7 +52,7 @@ def test_what_a_stopped_job_wrote_is_no_edit_after_the_next_job_has_failed():
         await sim.settled()
         faults = [fail, stop]
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(kubeadm, "_undo_interrupted_trial", lambda machine: faults.pop()(machine) if faults else None)
+            patch.setattr(kubeadm_settings, "_undo_interrupted_trial", lambda machine: faults.pop()(machine) if faults else None)
             sim.submit(verbose(3))
             await sim.until(lambda _: not faults, 600)
         await sim.apply(verbose(4), 900)
