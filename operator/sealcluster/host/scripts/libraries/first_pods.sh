@@ -18,16 +18,23 @@ patch_condition() {
 }
 
 # hold_pods <the pod network's images>: sets the condition in the background, as soon as the kubelet has registered.
+# That process fails only if it has sent no patch: one may arrive although its answer is lost.
 hold_pods() {
 	case $1 in */flannel:*) ;; *) return 0 ;; esac
-	[ ! -s "$flannel_file" ] && command -v curl >/dev/null && read -r _ own_node <"$S/owner" || return 0
+	command -v curl >/dev/null && read -r _ own_node <"$S/owner" || return 0
 	(
 		until [ -e "$R/etc/kubernetes/kubelet.conf" ]; do sleep 0.5; done
+		sent=''
 		for _ in $(seq 20); do
 			sleep 0.5
-			[ -e "$kubelet_pem" ] && patch_condition '"status":"True","reason":"AwaitingFlannel"' && exit
+			[ -e "$kubelet_pem" ] || continue
+			ask_about_node '' || continue
+			# Flannel sets its own condition only when it starts, so ours must not come later.
+			[ ! -s "$flannel_file" ] || break
+			sent=1
+			patch_condition '"status":"True","reason":"AwaitingFlannel"' && break
 		done
-		exit 1
+		[ -n "$sent" ]
 	) >/dev/null 2>&1 &
 	holding=$!
 }
@@ -39,11 +46,11 @@ remove_condition() {
 	case $answer in *'"AwaitingFlannel"'*) patch_condition '"$patch":"delete"' ;; esac
 }
 
-# Waits some seconds for Flannel, and lets pods in. Fails if the condition was set and cannot be removed.
+# Waits some seconds for Flannel, and lets pods in. Fails if the condition may have been set and cannot be removed.
 admit_pods() {
 	[ -n "$holding" ] || return 0
 	if ! wait "$holding"; then
-		# A request may have arrived although its answer was lost. A host whose curl cannot ask at all must still join.
+		# An interrupted join may have left the condition. A host whose curl cannot ask at all must still join.
 		remove_condition || printf 'the conditions of the Node cannot be checked\n'
 		return 0
 	fi
