@@ -384,6 +384,8 @@ class NodeFacts:
     """True if its kubelet has stopped reporting. One that reports NotReady still runs."""
     why_unready: str = ""
     """The message of its condition Ready, unless that is True."""
+    awaits_flannel: bool = False
+    """True while it has the condition ``NetworkUnavailable`` that its join has set."""
 
 
 @dataclass(frozen=True, slots=True)

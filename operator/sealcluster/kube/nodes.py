@@ -47,6 +47,7 @@ def node_facts(node: Mapping[str, Any]) -> NodeFacts:
         pressure=tuple(kind for kind in PRESSURES if kind in true),
         stale=ready.get("status") == "Unknown",
         why_unready="" if ready.get("status") == "True" else _one_line(str(ready.get("message") or "")),
+        awaits_flannel=any(c.get("reason") == "AwaitingFlannel" and c.get("status") == "True" for c in status.get("conditions") or ()),
     )
 
 

@@ -505,6 +505,9 @@ def _nodes(view: ClusterView, hosts: Sequence[HostView], what: str) -> Condition
         )
     if pressure:
         return ConditionValue.false(Reason.NODE_PRESSURE, f"{pressure}: the kubelet evicts pods and refuses new ones")
+    if held := [h.name for h in hosts if (node := view.node(h)) and node.awaits_flannel and view.joined(h)]:
+        text = f"{held[0]} still has the condition NetworkUnavailable from its join, and gets no pods: delete Flannel's pod on it"
+        return ConditionValue.false(Reason.NODES_NOT_READY, text)
     if aside:
         return ConditionValue.true(message=f"{_counted(len(hosts), what)} Ready; in maintenance: {', '.join(aside[:10])}")
     if not hosts:

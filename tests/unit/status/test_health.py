@@ -41,6 +41,16 @@ def test_pressure_is_named_with_its_node(name, kind):
     assert found.message.startswith(f"{name} has DiskPressure and MemoryPressure")
 
 
+@pytest.mark.parametrize(("status", "reason", "is_named"), [("True", "AwaitingFlannel", True), ("False", "FlannelIsUp", False)])
+def test_a_condition_that_a_join_has_left_is_named(status, reason, is_named):
+    view = running_view(1, 1)
+    conditions = [{"type": "Ready", "status": "True"}, {"type": "NetworkUnavailable", "status": status, "reason": reason}]
+    node = node_facts({"metadata": {"name": "w1", "uid": "1"}, "status": {"conditions": conditions}})
+    found = condition(replace(view, cluster=replace(view.cluster, nodes={**view.cluster.nodes, "w1": node})), C.WORKERS_READY)
+    assert (found.reason is Reason.NODES_NOT_READY) == is_named
+    assert ("w1 still has the condition NetworkUnavailable" in found.message) == is_named
+
+
 @pytest.mark.parametrize(
     ("members", "message"),
     [
