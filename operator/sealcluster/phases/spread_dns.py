@@ -14,8 +14,8 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.names import CONTROL_PLANE_TAINTS
 
 MOVE = ActionType("move", "move a pod of CoreDNS to another host", Stops.PODS)
-NOT_READY_TAINT = "node.kubernetes.io/not-ready"
-"""The taint of a new Node. Kubernetes removes it some seconds after the Node is Ready."""
+STARTING_TAINTS = ("node.kubernetes.io/not-ready", "node.kubernetes.io/network-unavailable")
+"""The taints of a new Node. Kubernetes removes them some seconds after the Node is Ready."""
 TOLERATED = (*CONTROL_PLANE_TAINTS, "CriticalAddonsOnly")
 """Taints that do not keep CoreDNS away."""
 
@@ -45,7 +45,7 @@ class SpreadDns(Phase):
         wait = None
         if len(usable) <= crowded.tried_with:
             # Without the wait, the command line would end in these seconds, and nobody would move the pod later.
-            wait = for_health(f"Kubernetes to remove the taint {NOT_READY_TAINT} from {soon_usable[0]}", soon_usable[0])
+            wait = for_health(f"Kubernetes to remove the taint {' or '.join(STARTING_TAINTS)} from {soon_usable[0]}", soon_usable[0])
         return PhasePlan((Action(self.name, MOVE, why=f"all of them run on {node.name}", waiting_for=wait),))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
@@ -57,7 +57,7 @@ class SpreadDns(Phase):
 
 
 def _other_nodes(view: ClusterView, crowded: str) -> tuple[list[str], list[str]]:
-    """Return the other Nodes that could run a pod of CoreDNS now, and those that only the taint of a new Node keeps from it."""
+    """Return the other Nodes that could run a pod of CoreDNS now, and those that only the taints of a new Node keep from it."""
     usable, soon_usable = [], []
     for host in view.desired:
         node = view.node(host)
@@ -68,6 +68,6 @@ def _other_nodes(view: ClusterView, crowded: str) -> tuple[list[str], list[str]]
         obstacles = {key for key, _, _ in node.taints if key not in TOLERATED}
         if not obstacles:
             usable.append(host.name)
-        elif obstacles == {NOT_READY_TAINT}:
+        elif obstacles.issubset(STARTING_TAINTS):
             soon_usable.append(host.name)
     return usable, soon_usable

@@ -179,11 +179,12 @@ def test_a_cluster_of_an_earlier_release_is_left_alone_until_hosts_get_the_role(
     simulate(cluster(*HOSTS[:3], roles=dict.fromkeys(named, BOTH)), scenario)
 
 
-def test_a_run_does_not_end_while_a_new_node_that_is_ready_still_keeps_coredns_away(monkeypatch):
+@pytest.mark.parametrize(("taint", "effect"), [("not-ready", "NoExecute"), ("network-unavailable", "NoSchedule")])
+def test_a_run_does_not_end_while_a_new_node_that_is_ready_still_keeps_coredns_away(monkeypatch, taint, effect):
     add_node = ModelKube.add_node
 
     def add_tainted(kube, name, machine, *, taints, **others):
-        return add_node(kube, name, machine, taints=(*taints, ("node.kubernetes.io/not-ready", "", "NoExecute")), **others)
+        return add_node(kube, name, machine, taints=(*taints, (f"node.kubernetes.io/{taint}", "", effect)), **others)
 
     async def scenario(sim):
         await sim.settled()
