@@ -47,8 +47,14 @@ def node_facts(node: Mapping[str, Any]) -> NodeFacts:
         pressure=tuple(kind for kind in PRESSURES if kind in true),
         stale=ready.get("status") == "Unknown",
         why_unready="" if ready.get("status") == "True" else _one_line(str(ready.get("message") or "")),
-        awaits_flannel=any(c.get("reason") == "AwaitingFlannel" and c.get("status") == "True" for c in status.get("conditions") or ()),
+        awaits_flannel=_awaits_flannel(status),
     )
+
+
+def _awaits_flannel(status: Mapping[str, Any]) -> bool:
+    """Return True if the Node has the condition with which a worker's join keeps pods away."""
+    conditions = status.get("conditions") or ()
+    return any(each.get("reason") == "AwaitingFlannel" and each.get("status") == "True" for each in conditions)
 
 
 def _one_line(message: str) -> str:
