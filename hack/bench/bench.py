@@ -294,6 +294,8 @@ def main() -> int:
     parser.add_argument("--timeline", action="store_true", help="print every step with its times to stderr")
     parser.add_argument("-o", "--output", choices=("table", "json"), default="table")
     options = parser.parse_args()
+    if options.runs < 1:
+        parser.error("--runs must be 1 or more")
     if unknown := set(options.scenarios) - set(known):
         parser.error(f"there is no scenario {min(unknown)!r}; choose from {known}")
     rows = [_median(scenario, options.runs, timeline=options.timeline) for scenario in options.scenarios if scenario in SCENARIOS]
