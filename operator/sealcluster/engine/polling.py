@@ -24,7 +24,7 @@ POLL = 1.0
 SETTLING = 180.0
 """Seconds after the last change during which a node that is not Ready counts as starting, not as broken."""
 RESYNC = 50.0
-"""Longest time in seconds between observations of a host, so that drift and changed keys show within a minute."""
+"""Seconds after which a host is observed with the next health check, so that drift and changed keys show within a minute."""
 HEALTH = 15.0
 """Seconds between observations of the nodes and API servers of a finished cluster."""
 REPAIR = 15.0
