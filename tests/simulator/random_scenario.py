@@ -81,7 +81,7 @@ async def _upgrade(sim: Simulation, seed: int, after: SealClusterSpec, plan: lis
     for problem in upgrades.not_running(list(sim.model.machines.values()), str(sim.desired.spec.images[0].ref).rpartition(":")[2]):
         sim.model.violate(problem)
     for name, times in watcher.drains.items():
-        if times > watcher.edits:
+        if times > watcher.edits + int(watcher.lowers_max_pods_after_restore):
             sim.model.violate(f"{name} was drained {times} times for {watcher.edits} edits")
 
 

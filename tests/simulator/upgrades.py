@@ -94,6 +94,8 @@ class Watcher:
         self._cordoned: set[str] = set()
         self.drains: Counter[str] = Counter()
         """How often each node was cordoned."""
+        self.lowers_max_pods_after_restore = False
+        """True if a rollback also takes back `maxPods`. That needs a drain, and settings can change only after the rollback's restore."""
         self._writes = 0
         self._specs: list[SealClusterSpec] = []
 
@@ -116,6 +118,8 @@ class Watcher:
         invariants.check_versions(self._sim.model, kube.owner)
         now = self._sim.model.now()
         restores = any(state.restore.running for state in self._sim.management.history[-1:])
+        if restores and "maxPods" not in (self._specs[-1].kubeadm.kubelet or {}):
+            self.lowers_max_pods_after_restore = True
         if kube.writes < self._writes and not restores:
             self._sim.model.violate(f"{self._writes - kube.writes} acknowledged writes are lost")
         if any(self._sim.model.control_planes.api_up(machine, kube, now) for machine in self._sim.model.machines.values()):
