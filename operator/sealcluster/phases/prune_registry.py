@@ -85,7 +85,9 @@ def pruning(view: ClusterView) -> bool:
     awaits_backups = view.spec.etcd.backup is not None and view.backups is None
     if awaits_backups or current_use(view) is None:
         return True
-    return any(action.key not in view.failures for action in PruneFormerImages().plan(view).actions)
+    # A job's facts can arrive before its action has ended. That host is then no longer planned, and the next one is not yet.
+    running = [action for action in view.running.values() if action.type is PRUNE]
+    return any(action.key not in view.failures for action in (*running, *PruneFormerImages().plan(view).actions))
 
 
 def _is_too_old(view: ClusterView, use: ImageUse) -> bool:

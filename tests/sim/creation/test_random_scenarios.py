@@ -24,11 +24,12 @@ def test_a_scenario_with_faults_ends_well_once_they_stop(seed):
     assert random_scenario.run(seed)[0].problems == []
 
 
-@pytest.mark.parametrize("seed", [1, 2, 3, 14, 201, 6246, 6853, 7893])
+@pytest.mark.parametrize("seed", [1, 2, 3, 14, 201, 6246, 6853, 7893, 81025])
 def test_an_upgrade_with_faults_ends_well_once_they_stop(seed):
     """14: the only control-plane host was off, and its upgrade was recorded as done. 201: a drained host lost power before its task, and the reboot that
     the task asked for never came. 6246: the registry moved while a control-plane host was down (the check was wrong). 6853: the API server restarted once
-    more after the cluster was reported as Ready. 7893: a worker was drained while the blocked drain of another one waited."""
+    more after the cluster was reported as Ready. 7893: a worker was drained while the blocked drain of another one waited.
+    81025: pruning counted as finished between two hosts."""
     assert random_scenario.run(seed, upgrade=True)[0].problems == []
 
 
