@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from simulator.model.etcd import EtcdCluster, Member
+from simulator.model.etcd import Member
 from simulator.model.kube import ModelKube
 from simulator.model.machine import ETCD_DATA, Machine
 
@@ -22,14 +22,6 @@ def garble(kube: ModelKube, machine: Machine) -> None:
 def delete(_kube: ModelKube, machine: Machine) -> None:
     """Delete the data of a member that has joined."""
     machine.files.remove(ETCD_DATA)
-
-
-def found_anew(kube: ModelKube, machine: Machine) -> None:
-    """Delete the data of the first member, whose flags then found a cluster of one."""
-    other = EtcdCluster("0123456789abcdef", kube.etcd.alive)
-    member = other.found(machine.name, machine.peer_url, machine.name)
-    kube.former_etcd.append(other)
-    machine.files.write(ETCD_DATA, f"{other.id}/{member.id}".encode())
 
 
 def diverge(kube: ModelKube, machine: Machine) -> None:

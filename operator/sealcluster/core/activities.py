@@ -20,6 +20,8 @@ class Activity(Enum):
     DELETION = auto()
     RESTORE = auto()
     """etcd is being restored, and the control plane may be stopped on purpose."""
+    DATA_LOSS = auto()
+    """An etcd member runs without the cluster's data. Any host may reach its API server, and look sick for that reason."""
     AFTER_RESTORE = auto()
     """Some of what we keep in etcd is still as in the snapshot."""
     REBUILD = auto()
@@ -40,11 +42,12 @@ class Activity(Enum):
     """The host is sick, and is being rebooted or rebuilt, or its etcd member is being replaced."""
 
 
-def cluster_activities(state: StateRecord, *, deleting: bool = False) -> frozenset[Activity]:
+def cluster_activities(state: StateRecord, *, deleting: bool = False, has_lost_data: bool = False) -> frozenset[Activity]:
     """Return what the cluster as a whole is busy with."""
     under_way = {
         Activity.DELETION: deleting,
         Activity.RESTORE: state.restore.running,
+        Activity.DATA_LOSS: has_lost_data,
         Activity.AFTER_RESTORE: bool(state.restore.pending),
         Activity.REBUILD: bool(state.rebuild),
         Activity.CA_ROTATION: state.rotation.running,

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from sealcluster.core.add_ons import AddOnFacts
+from sealcluster.core.data_identity import DataMark
 from sealcluster.core.deliveries import Delivery
 from sealcluster.core.flag_check import Setting
 from sealcluster.core.generation import Generation
@@ -129,6 +130,8 @@ class EtcdFacts:
     database: EtcdDatabase = EtcdDatabase()
     alarms: tuple[EtcdAlarm, ...] = ()
     """No member is `healthy` while there is one."""
+    data: DataMark | None = None
+    """None without a quorum, and for a learner."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -440,6 +443,10 @@ class ClusterFacts:
     """Observation of the new cluster through its API. `reachable` is False if no API server answered."""
 
     reachable: bool = False
+    answered_by: str = ""
+    """The host whose API server has listed the Nodes; empty for the control plane's own address."""
+    data: DataMark | None = None
+    """Whose data that server has."""
     nodes: Mapping[str, NodeFacts] = field(default_factory=dict)
     ready_control_plane: frozenset[str] = frozenset()
     """Names of the hosts whose own API server answers /readyz."""

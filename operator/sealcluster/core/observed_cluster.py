@@ -171,7 +171,15 @@ class ObservedCluster:
     @cached_property
     def activities(self) -> frozenset[Activity]:
         """What the cluster as a whole is busy with. Each host has its own activities."""
-        return cluster_activities(self.state, deleting=self.deleting)
+        return cluster_activities(self.state, deleting=self.deleting, has_lost_data=bool(self.without_data))
+
+    @cached_property
+    def without_data(self) -> tuple[HostView, ...]:
+        """The hosts whose etcd member runs without the cluster's data, unless it is on its way out while the others serve."""
+        lost = [host for host in self.hosts.values() if host.lost_data is not None]
+        if not self.cluster.reachable:
+            return tuple(lost)
+        return tuple(host for host in lost if not host.leaving and not host.treatment.member)
 
     @property
     def restoring(self) -> bool:

@@ -64,6 +64,8 @@ class Permit:
 
 
 RECORDS = (Input.CONFIRMED_RECORDS, Input.KEYS)
+WITHOUT_ETCD = (Activity.RESTORE, Activity.DATA_LOSS)
+"""What a restore needs must also run before it begins."""
 OUT_OF_SERVICE = (Activity.MAINTENANCE, Activity.OUTAGE)
 
 CLUSTER_WORK = Permit(

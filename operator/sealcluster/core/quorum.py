@@ -61,12 +61,18 @@ def _address(url: str) -> str:
 
 
 def foreign_members(view: ClusterView) -> frozenset[str]:
-    """Hosts whose etcd member belongs to another etcd cluster, such as the one from before a restore.
+    """Return the hosts whose etcd member and API server say nothing about this cluster: they have other data."""
+    return members_of_other_etcd(view).union(name for name, host in view.hosts.items() if host.lost_data is not None)
+
+
+def members_of_other_etcd(view: ClusterView) -> frozenset[str]:
+    """Return the hosts whose member belongs to another etcd cluster, such as the one from before a restore.
 
     Ours has the ID on record. If no host shows that, etcd was restored without a record, and ours is that of most hosts
     that stay.
     """
     ids = {h.name: h.facts.etcd.cluster_id for h in view.hosts.values() if h.facts is not None and h.facts.etcd is not None}
+    ids = {name: cluster_id for name, cluster_id in ids.items() if view.hosts[name].lost_data is None}
     ours = view.state.init.etcd_cluster_id
     if ours not in ids.values():
         staying = Counter(ids[name] for name, entry in view.state.inventory.items() if name in ids and not entry.leaving)

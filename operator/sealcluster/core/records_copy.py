@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from sealcluster.core.state import StateRecord
+from sealcluster.core.state import DataRecord, StateRecord
 
 FORMAT = 1
 
@@ -26,8 +26,8 @@ class RecordsCopy:
     registry_password: str = field(repr=False)
 
     def dumps(self) -> str:
-        """Serializes to JSON. Every command raises the fencing number, so that is left out: hosts have it."""
-        state = json.loads(replace(self.state, fence=0, holder="").dumps())
+        """Serializes to JSON. Every command raises the fencing number and etcd's revision, so those are left out: hosts have them."""
+        state = json.loads(replace(self.state, fence=0, holder="", data=DataRecord()).dumps())
         document = {"format": FORMAT, "cluster": self.cluster, "state": state, "registryPassword": self.registry_password}
         return json.dumps(document, sort_keys=True) + "\n"
 

@@ -14,6 +14,7 @@ from functools import cache
 from typing import Any, TypeVar, cast, get_args, get_origin, get_type_hints
 
 from sealcluster.api.roles import SEALOS_ROLES
+from sealcluster.core.data_identity import Loss
 from sealcluster.core.generation import Generation
 from sealcluster.core.images import ImageInfo
 
@@ -34,6 +35,7 @@ _ONLY_IF_SET = frozenset(
         "abandoned",
         "application",
         "awaited_removal",
+        "data",
         "descriptions",
         "former_rootfs",
         "keeps_images",
@@ -121,6 +123,40 @@ class InitRecord(Record):
     @property
     def initialized(self) -> bool:
         """True once the cluster exists."""
+        return bool(self.etcd_cluster_id)
+
+
+@dataclass(frozen=True, slots=True)
+class Setback(Record):
+    """An etcd member whose data were seen to have gone back in time."""
+
+    member_id: str
+    uid: str
+    boot_id: str
+    """The boot of its host in which it was last seen to be behind. Empty once it has caught up by its own writes."""
+    behind_snapshot: bool = False
+    """True if the host has a snapshot of newer data."""
+
+    @property
+    def loss(self) -> Loss:
+        """The loss that it stands for."""
+        return Loss.BEHIND_SNAPSHOT if self.behind_snapshot else Loss.OLDER_DATA
+
+
+@dataclass(frozen=True, slots=True)
+class DataRecord(Record):
+    """What identifies the cluster's data in etcd (`core.data_identity`)."""
+
+    etcd_cluster_id: str = ""
+    """The etcd for which this record holds."""
+    uid: str = ""
+    """UID of the namespace kube-system; empty until it was learnt."""
+    revision: int = 0
+    """A revision that most members have had."""
+    setbacks: Mapping[str, Setback] = field(default_factory=dict)
+    """By host."""
+
+    def __bool__(self) -> bool:
         return bool(self.etcd_cluster_id)
 
 
@@ -376,6 +412,7 @@ class StateRecord(Record):
     holder: str = ""
     """Identity of that operator."""
     init: InitRecord = field(default_factory=InitRecord)
+    data: DataRecord = field(default_factory=DataRecord)
     inventory: Mapping[str, InventoryEntry] = field(default_factory=dict)
     guests: Mapping[str, GuestRecord] = field(default_factory=dict)
     """Results of the application images, by name."""

@@ -5,7 +5,7 @@ All of it can be lost at any time: it is observed again.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 
 from sealcluster.api import Host, SealClusterSpec
@@ -30,6 +30,7 @@ from sealcluster.engine.bmc_access import RefusedLogins
 from sealcluster.engine.budgets import Budgets
 from sealcluster.engine.connections import FirstHostKeys, SecretCache, target
 from sealcluster.engine.masking import LearningReader
+from sealcluster.engine.monitors.data_identity import DataMonitor
 from sealcluster.engine.monitors.gates import GateMonitor
 from sealcluster.engine.monitors.network import NetworkMonitor
 from sealcluster.engine.observations import Observation, ObservedFacts
@@ -83,6 +84,7 @@ class Knowledge:
     secrets: SecretCache = field(init=False)
     first_keys: FirstHostKeys = field(init=False)
     backup_store: BackupStore = field(init=False)
+    data: DataMonitor = field(init=False)
     _hosts: dict[str, Host] = field(default_factory=dict)
     """The spec's hosts by name."""
     _indexed_spec: SealClusterSpec | None = None
@@ -95,6 +97,7 @@ class Knowledge:
         self.secrets = SecretCache(self.ports.management)
         self.first_keys = FirstHostKeys(lambda: self.state)
         self.backup_store = BackupStore(self.ports.backups, self.secrets)
+        self.data = DataMonitor(self.state_store)
 
     def host_spec(self, name: str) -> Host | None:
         """Return the host in the spec, or None. An index avoids a walk over 2,000 hosts each time."""
@@ -119,15 +122,16 @@ class Knowledge:
         in_spec = [str(host.name) for host in self.desired.spec.hosts]
         return tuple(dict.fromkeys([*in_spec, *self.state.inventory]))
 
-    def workload(self, view: ClusterView | None = None, *, on_record: bool = False) -> Workload:
+    def workload(self, view: ClusterView | None = None, *, on_record: bool = False, without: Collection[str] | None = None) -> Workload:
         """Return a client of the cluster's API, through its joined control-plane hosts and its own address.
 
         `view` is the `control_plane_view`, if the caller has just made one.
         With `on_record`, it uses the control-plane hosts of the inventory, for when no host was observed yet.
+        `without` names the hosts that it must not ask. By default, these are all that are known to have other data.
         """
         port = int(self.desired.spec.endpoint.port)
         view = view or self.control_plane_view()
-        foreign = foreign_members(view)
+        foreign = foreign_members(view) if without is None else without
         if on_record:
             candidates = [host for host in view.hosts.values() if host.entry is not None and host.was_control_plane]
         else:
@@ -136,7 +140,7 @@ class Knowledge:
         endpoints = [ApiServer(host.name, host.api_address, port, self._ssh_way(host, host.node_ip)) for host in hosts]
         address = self.desired.spec.endpoint.address
         serving = next(filter(_runs_address_unit, hosts), None)
-        if address and serving is not None:
+        if address and serving is not None and not foreign:  # a member that is alone leads its own etcd, and takes the address too
             endpoints.append(ApiServer("", str(address), port, self._ssh_way(serving, str(address))))
         assert self.pki is not None
         cluster = f"{self.desired.namespace}/{self.desired.name}"
@@ -244,6 +248,8 @@ def still_observed(known: Knowledge, view: ClusterView) -> bool:
     in_view = (view.state, view.cluster, view.pki, view.problems, view.images, view.damaged_copies, view.image_use)
     if known.failures or current != in_view:
         return False
+    if any(known.data.loss_of(host.name) is not host.lost_data for host in view.joined_control_plane):
+        return False
     if known.network_verdict() != view.network or known.gates.verdict != view.gates:
         return False
     return all(name in view.hosts and _same_host(seen, view.hosts[name]) for name, seen in known.observations.items())
@@ -287,6 +293,7 @@ def _host_view(known: Knowledge, name: str, now: float) -> HostView:
         unreachable_for=now - observation.unreachable_since if observation.error is not None else 0.0,
         unchanged_for={manifest: last - first for manifest, (_, first, last) in observation.manifests.items()},
         etcd_down_for=etcd_down_for,
+        lost_data=known.data.loss_of(name),
         symptoms=observation.lasting_symptoms,
         steady_for=observation.steady_for(is_treated=known.state.is_treated(name)),
         node_missing=observation.node_missing,

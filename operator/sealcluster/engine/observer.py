@@ -256,6 +256,7 @@ class Observer(Knowledge):
         if spec is None and entry is None:
             self.observations.pop(name, None)
             return
+        expected = self.data.expected()
         reach: HostTarget | None = None
         connection: HostPort | None = None
         try:
@@ -276,6 +277,7 @@ class Observer(Knowledge):
                 is_same_endpoint = observation.facts_from == (reach.address, reach.port)
                 if returned is not None and is_same_endpoint and returned.answers(query, since=last_began):
                     facts, now = returned.facts, returned.not_before
+                    expected = None  # they are older than that
                     connection = None  # it has shown no key this time
                 else:
                     facts = await connection.facts(query)
@@ -290,8 +292,15 @@ class Observer(Knowledge):
             return  # an observation that began later was faster
         observation.finished = number
         self.network.saw_host(name, facts, probe, began)
-        is_first_test = query.pod and observation.pod_tested_at == float("-inf")
-        self._record_facts(observation, observation.with_pod_test(facts, now, is_tested=query.pod), reach, now)
+        self.data.saw_host(name, facts, expected)
+        await self._take_facts(name, observation, facts, reach, now, has_pod_test=query.pod)
+
+    async def _take_facts(
+        self, name: str, observation: Observation, facts: HostFacts, reach: HostTarget, now: float, *, has_pod_test: bool
+    ) -> None:
+        """Make these facts the host's latest, and update what follows from them."""
+        is_first_test = has_pod_test and observation.pod_tested_at == float("-inf")
+        self._record_facts(observation, observation.with_pod_test(facts, now, is_tested=has_pod_test), reach, now)
         self._track_health(name, observation, now, is_first_test=is_first_test)
         check_host_certificates(self, name, observation)
         await self._catch_up(name, facts, observation.host_key)
@@ -365,6 +374,7 @@ class Observer(Knowledge):
         observation.facts = observation.verdict = None
         observation.pod_tested_at = float("-inf")
         self.network.saw_host(name, None, None, now)
+        self.data.saw_host(name, None, None)
         observation.track_pods(now)
         observation.track_symptoms(now)
 
@@ -397,6 +407,7 @@ class Observer(Knowledge):
         if self.gates.watching and self.pki is not None:
             await self.gates.observe(self.workload(), facts)
         await self._observe_network_objects()
+        await self.data.save(facts)
 
     def _postpone_repairs(self) -> None:
         """Let the wait for a repair begin anew while a silence may have another cause, so that hosts get the time to boot."""

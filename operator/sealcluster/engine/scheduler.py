@@ -30,7 +30,7 @@ from sealcluster.rules.gate import Gate
 log = logging.getLogger("sealcluster.engine")
 
 _CONFIRMATIONS = frozenset({Input.CONFIRMED_RECORDS, Input.CONFIRMED_IF_INSIDE})
-_ENDINGS = frozenset({Activity.DELETION, Activity.REMOVAL})
+_ENDINGS = frozenset({Activity.DELETION, Activity.DATA_LOSS, Activity.REMOVAL})
 
 
 @dataclass(eq=False, repr=False)
@@ -146,7 +146,7 @@ class Scheduler:
             task.cancel()
 
     def cancel_obsolete(self, view: ClusterView) -> None:
-        """Cancel the actions that a deletion, an edit, the removal of their host, or newer records have made obsolete.
+        """Cancel the actions that a deletion, an edit, the removal of their host, lost data or newer records have made obsolete.
 
         Their jobs end by themselves, or cleaning ends them. This is as safe as a crash.
         """

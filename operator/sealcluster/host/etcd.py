@@ -2,31 +2,36 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import re
 from typing import Any
 
+from sealcluster.core.data_identity import DataMark
 from sealcluster.core.facts import DEFAULT_QUOTA, EtcdAlarm, EtcdDatabase, EtcdFacts, ObservedMember
 from sealcluster.core.images import version_numbers
 
 _ALARM = re.compile(r"(?:memberID: *(\d{1,20}) +)?alarm: *(NOSPACE|CORRUPT)")
+_UID = re.compile(rb'(?:\*\$|"uid":")([0-9a-f-]{36})')
+"""An object's UID as Kubernetes stores it: after the tag and the length of its field in Protobuf, or in JSON."""
 _QUOTA_FLAG = re.compile(r"--quota-backend-bytes=(-?\d{1,19})")
 
 
-def parse_etcd(status: str, members: str, flags: str = "") -> EtcdFacts | None:
+def parse_etcd(status: str, members: str, flags: str = "", data: str = "") -> EtcdFacts | None:
     """Facts about the etcd member on this host; None if it does not answer.
 
     `status` and `members` come from the gateway (which writes 64-bit numbers as strings) or from etcdctl. etcd serves the member list
     only with quorum, so a member that returns it is healthy. The status describes the local member only.
     `flags`: lines of its manifest, because the status has the quota only from etcd 3.6 on.
+    `data`: the answer to a read of the namespace kube-system.
     """
     try:
-        return _read(_status(_load(status)), _load(members), flags)
+        return _read(_status(_load(status)), _load(members), flags, _load(data))
     except (AttributeError, TypeError, ValueError, OverflowError):
         return None  # not etcd's format: treat it like no answer
 
 
-def _read(status: dict[str, Any], members: Any, flags: str) -> EtcdFacts | None:
+def _read(status: dict[str, Any], members: Any, flags: str, data: Any) -> EtcdFacts | None:
     members = members if isinstance(members, dict) else {}
     header = status.get("header", {}) or members.get("header", {})
     if not header:
@@ -53,7 +58,17 @@ def _read(status: dict[str, Any], members: Any, flags: str) -> EtcdFacts | None:
             revision=_number(header.get("revision", 0)),
         ),
         alarms=_alarms(status.get("errors") or ()),
+        data=_data_mark(data),
     )
+
+
+def _data_mark(answer: Any) -> DataMark | None:
+    """Return the mark in the answer to a read of kube-system. It has no UID if that is missing, or if namespaces are encrypted."""
+    if not isinstance(answer, dict) or "revision" not in answer.get("header", {}):
+        return None
+    stored = b"".join(base64.b64decode(each.get("value", "")) for each in answer.get("kvs", ()))
+    uid = _UID.search(stored)
+    return DataMark(uid[1].decode() if uid else "", _number(answer["header"]["revision"]))
 
 
 def _number(value: Any) -> int:

@@ -178,7 +178,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         kubelet_certificate=text(raw.get("kubelet-certificate", b"")).strip(),
         previous_versions=frozenset(line for line in lines("previous-versions") if VERSION.fullmatch(line)),
         certificates=_certificates(raw),
-        etcd=parse_etcd(texts.get("etcd-status", ""), texts.get("etcd-members", ""), texts.get("etcd-flags", "")) if query.etcd else None,
+        etcd=parse_etcd(*(texts.get(f"etcd-{part}", "") for part in ("status", "members", "flags", "data"))) if query.etcd else None,
         etcd_divergence=word("etcd-divergence", MAX_LINE),
         peer_address=word("etcd-peer"),
         snapshots=host_records.snapshots(lines("snapshots")),

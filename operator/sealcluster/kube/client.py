@@ -97,6 +97,12 @@ class KubeClient:
         answer = await self._call("GET", resource, None, query={"limit": "1"}, answer_type=ONLY_METADATA)
         return int(answer["metadata"]["resourceVersion"])
 
+    async def uid_and_revision(self, resource: Resource, name: str) -> tuple[str, int]:
+        """Return the UID of a cluster-scoped object, which is empty if there is none, and the `revision` from the same answer."""
+        answer = await self._call("GET", resource, None, query={"fieldSelector": f"metadata.name={name}"})
+        uids = (str(item["metadata"]["uid"]) for item in answer.get("items") or ())
+        return next(uids, ""), int(answer["metadata"]["resourceVersion"])
+
     async def create(self, resource: Resource, body: Object, namespace: str | None = None, *, dry_run: bool = False) -> Object:
         """Create an object. Raises Conflict (`exists`) if the name is taken."""
         query = {"fieldManager": FIELD_MANAGER} | ({"dryRun": "All"} if dry_run else {})

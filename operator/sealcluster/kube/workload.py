@@ -18,6 +18,7 @@ from functools import partial, wraps
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.data_identity import DataMark
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, ServingRequest
 from sealcluster.core.objects import Object, ObjectId
@@ -35,7 +36,16 @@ from sealcluster.kube.named_images import named_images
 from sealcluster.kube.network import first_pod_error, network_objects
 from sealcluster.kube.nodes import CORDONED_ANNOTATION, Taint, dns_ready, node_facts, node_patch, unsettled_pods
 from sealcluster.kube.objects import Objects
-from sealcluster.kube.resources import CERTIFICATE_REQUESTS, CLUSTER_ROLE_BINDINGS, CONFIGMAPS, DAEMON_SETS, DEPLOYMENTS, NODES, SECRETS
+from sealcluster.kube.resources import (
+    CERTIFICATE_REQUESTS,
+    CLUSTER_ROLE_BINDINGS,
+    CONFIGMAPS,
+    DAEMON_SETS,
+    DEPLOYMENTS,
+    NAMESPACES,
+    NODES,
+    SECRETS,
+)
 from sealcluster.kube.role_bindings import kubeadm_bindings
 from sealcluster.kube.routes import Route
 from sealcluster.kube.serving_requests import SIGNER, decision, undecided
@@ -339,9 +349,12 @@ class KubeWorkload:
     async def _read_facts(self, client: KubeClient, ready: frozenset[str]) -> ClusterFacts:
         nodes = [node_facts(node) async for node in client.pages(NODES)]
         dns = [d async for d in client.pages(DEPLOYMENTS, "kube-system", labels="k8s-app=kube-dns")]
+        uid, revision = await client.uid_and_revision(NAMESPACES, "kube-system")
         _, pool = await self._session()
         return ClusterFacts(
             reachable=True,
+            answered_by=next(endpoint.host for endpoint in self._endpoints if _url(endpoint) == client.server),
+            data=DataMark(uid, revision),
             nodes={node.name: node for node in nodes},
             ready_control_plane=ready - {""},
             address_serves="" in ready,

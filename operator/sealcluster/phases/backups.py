@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from sealcluster.api import API_VERSION, KIND
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity
 from sealcluster.core.permits import CLUSTER_WORK, Input
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports import Records
@@ -32,7 +33,7 @@ class StoreBackups(Phase):
 
     name = BACKUPS
     title = "storing backups"
-    permit = CLUSTER_WORK.without(Input.HOST_FILES)
+    permit = CLUSTER_WORK.also_during(Activity.DATA_LOSS).without(Input.HOST_FILES)
     installs = False
 
     def __init__(self, *, at_once: bool = False) -> None:

@@ -8,7 +8,6 @@ from dataclasses import replace
 
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.core import paths
-from sealcluster.core.activities import Activity
 from sealcluster.core.authorities import in_use, rotating
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest, digest_items
@@ -18,7 +17,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, JOIN_JOB
 from sealcluster.core.objects import short_list
 from sealcluster.core.ops import GenerateCSRs, InstallCertificates, Job, RestartPods
-from sealcluster.core.permits import UPKEEP, Permit
+from sealcluster.core.permits import UPKEEP, WITHOUT_ETCD, Permit
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.renewal import SHARE, clock_error, is_due, wrong_clock
 from sealcluster.core.view import ClusterView
@@ -45,7 +44,7 @@ from sealcluster.rules.gate import Gate
 from sealcluster.rules.kubeadm_inputs import certificate_policy, with_present_names
 
 ISSUE = ActionType("issue", "issue certificates", Stops.NOTHING)
-RENEW = ActionType("renew", "renew certificates", Stops.NOTHING, permit=UPKEEP.also_during(Activity.RESTORE))
+RENEW = ActionType("renew", "renew certificates", Stops.NOTHING, permit=UPKEEP.also_during(*WITHOUT_ETCD))
 RESTART = ActionType("restart", "restart the controller manager and the scheduler", Stops.CONTROLLERS)
 RESTART_ALL = ActionType("restart", "restart the controller manager, the scheduler and the API server", Stops.API_SERVER)
 """The restart while the certificate authorities are replaced, and in an adopted cluster.

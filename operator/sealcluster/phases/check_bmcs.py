@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 
+from sealcluster.core.activities import Activity
 from sealcluster.core.permits import OUT_OF_SERVICE, UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.state import StateRecord
@@ -19,7 +20,7 @@ class CheckBmcs(Phase):
 
     name = CHECK_BMCS
     title = "checking BMCs"
-    permit = UPKEEP.also_during(*OUT_OF_SERVICE)
+    permit = UPKEEP.also_during(Activity.DATA_LOSS, *OUT_OF_SERVICE)
     installs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:

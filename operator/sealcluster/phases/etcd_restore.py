@@ -32,7 +32,7 @@ from sealcluster.core.ops import (
     StopControlPlane,
 )
 from sealcluster.core.paths import ETCD_MANIFEST
-from sealcluster.core.permits import OUT_OF_SERVICE, UPKEEP
+from sealcluster.core.permits import OUT_OF_SERVICE, UPKEEP, WITHOUT_ETCD
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.requests import with_refusal, with_served
@@ -125,7 +125,7 @@ class EtcdRestore(Phase):
 
     name = ETCD_RESTORE
     title = "restoring etcd"
-    permit = UPKEEP.also_during(Activity.RESTORE, Activity.REMOVAL, *OUT_OF_SERVICE)
+    permit = UPKEEP.also_during(*WITHOUT_ETCD, Activity.REMOVAL, *OUT_OF_SERVICE)
     installs = False
     milestone = True
     stall_reason = Reason.RESTORE_FAILED

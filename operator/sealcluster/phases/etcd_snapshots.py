@@ -21,6 +21,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
+from sealcluster.rules.etcd.data_identity import recorded_data
 from sealcluster.rules.etcd.restore import parse_request, snapshot_of
 from sealcluster.rules.etcd.safeguards import (
     REMOVAL,
@@ -218,7 +219,8 @@ def _job(view: ClusterView, host: HostView) -> Job:
     protected = (*spared_snapshots(view, host), *_needed_for_restore(view, host))
     # A new cluster has no workload to spare, and the start of its pods would starve the snapshot that Ready waits for.
     ends_creation = is_before_first_snapshot(view) and ready_waits_for(view, host)
-    op = TakeSnapshot(newest_version(view), keep, protected, urgent=ends_creation)
+    data = recorded_data(view.state)
+    op = TakeSnapshot(newest_version(view), keep, protected, urgent=ends_creation, data_uid=data.uid, least_revision=data.revision)
     if request := open_request(view, host):
         return Job(REQUESTED_JOB, request, op, TIMEOUT)
     if keys := keys_awaiting_snapshot(view, host):

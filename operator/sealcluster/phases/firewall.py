@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable
 from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
 from sealcluster.core.ops import Job, OpenFirewall
-from sealcluster.core.permits import OUT_OF_SERVICE, UPKEEP
+from sealcluster.core.permits import OUT_OF_SERVICE, UPKEEP, WITHOUT_ETCD
 from sealcluster.core.plan import Action, PhasePlan
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -24,7 +24,7 @@ class Firewall(Phase):
 
     name = FIREWALL
     title = "opening firewalls"
-    permit = UPKEEP.also_during(Activity.RESTORE, Activity.REMOVAL, *OUT_OF_SERVICE)  # such a host still is a member
+    permit = UPKEEP.also_during(*WITHOUT_ETCD, Activity.REMOVAL, *OUT_OF_SERVICE)  # such a host still is a member
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan new rules for each host whose firewall has outdated ones."""

@@ -3,6 +3,7 @@
 It always points to the control plane's own address or to a healthy API server.
 """
 
+from sealcluster.core.activities import Activity
 from sealcluster.core.permits import CLUSTER_WORK, Input
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.renewal import is_due, wrong_clock
@@ -19,7 +20,7 @@ class Kubeconfig(Phase):
 
     name = "kubeconfig"
     title = "publishing the kubeconfig"
-    permit = CLUSTER_WORK.without(Input.HOST_FILES)
+    permit = CLUSTER_WORK.also_during(Activity.DATA_LOSS).without(Input.HOST_FILES)
     installs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:

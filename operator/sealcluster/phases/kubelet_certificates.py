@@ -12,11 +12,10 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import ServingRequest
 from sealcluster.core.host_view import HostView
-from sealcluster.core.permits import UPKEEP
+from sealcluster.core.permits import UPKEEP, WITHOUT_ETCD
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.renewal import wrong_clock
 from sealcluster.core.symptoms import KUBELET
@@ -27,7 +26,7 @@ from sealcluster.rules import waits
 from sealcluster.rules.certificates import kubelet_expired, kubelet_fell_back
 
 APPROVE = ActionType("approve", "approve the kubelet's serving certificate", Stops.NOTHING)
-REPLACE = ActionType("replace", "replace the kubelet's certificates", Stops.NOTHING, permit=UPKEEP.also_during(Activity.RESTORE))
+REPLACE = ActionType("replace", "replace the kubelet's certificates", Stops.NOTHING, permit=UPKEEP.also_during(*WITHOUT_ETCD))
 
 REPLACE_JOB = "kubelet-expired-certificates"
 KUBELET_RETRY_SECONDS = 60

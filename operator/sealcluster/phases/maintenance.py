@@ -7,7 +7,7 @@ it finds them drained, brings what they have missed, and uncordons them.
 from collections.abc import Mapping
 
 from sealcluster.api.status import HostState
-from sealcluster.core.activities import was_drained_for_maintenance
+from sealcluster.core.activities import Activity, was_drained_for_maintenance
 from sealcluster.core.host_view import HostView
 from sealcluster.core.permits import OUT_OF_SERVICE, UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
@@ -30,7 +30,7 @@ class Maintenance(Phase):
 
     name = "maintenance"
     title = "putting hosts into maintenance"
-    permit = UPKEEP.also_during(*OUT_OF_SERVICE)
+    permit = UPKEEP.also_during(Activity.DATA_LOSS, *OUT_OF_SERVICE)
     installs = False
     host_state = HostState.MAINTENANCE
     changes_nodes = True

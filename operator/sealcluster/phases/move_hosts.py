@@ -18,7 +18,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import HOST_PODS_JOB, MOVE_JOB
 from sealcluster.core.ops import EtcdMember, Job, MoveHost, RedirectPeers, RestartHostPods
-from sealcluster.core.permits import UPKEEP
+from sealcluster.core.permits import UPKEEP, WITHOUT_ETCD
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.unknown import UNKNOWN
@@ -34,7 +34,7 @@ from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, REMOVE_MEMBER, m
 from sealcluster.rules.names import MOVE_HOSTS, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.node_addresses import address_problems, at_rest, cannot_stay, cut_off, moved_from, must_move, redirects
 
-_MOVING = UPKEEP.also_during(Activity.RESTORE, Activity.REMOVAL)
+_MOVING = UPKEEP.also_during(*WITHOUT_ETCD, Activity.REMOVAL)
 """A restore waits for hosts that are cut off at their former address, and a member that leaves still votes."""
 MOVE = ActionType("move", "move to {subject}", Stops.ETCD)
 REDIRECT = ActionType("redirect", "lead etcd to the new addresses of its members", Stops.NOTHING)

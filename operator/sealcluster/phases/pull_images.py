@@ -1,8 +1,7 @@
 """Pull the cluster images into the operator's content store, for every architecture among the hosts."""
 
-from sealcluster.core.activities import Activity
 from sealcluster.core.observed_cluster import ARCHITECTURES
-from sealcluster.core.permits import UPKEEP, Input
+from sealcluster.core.permits import UPKEEP, WITHOUT_ETCD, Input
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -16,7 +15,7 @@ class PullClusterImages(Phase):
 
     name = PULL_IMAGES
     title = "pulling images"
-    permit = UPKEEP.also_during(Activity.RESTORE).without(Input.CONFIRMED_RECORDS, Input.CONFIRMED_IF_INSIDE)
+    permit = UPKEEP.also_during(*WITHOUT_ETCD).without(Input.CONFIRMED_RECORDS, Input.CONFIRMED_IF_INSIDE)
     local = True
     milestone = True
     installs = False

@@ -34,7 +34,7 @@ from sealcluster.rules.names import MOVE_HOSTS, NEW_MEMBER_JOB, REPLACE_MEMBER, 
 from sealcluster.rules.node_addresses import cannot_stay
 from sealcluster.rules.treatment import is_asked, may_interrupt
 
-BEGIN = ActionType("begin", "begin to replace its etcd member", Stops.MEMBER, permit=UPKEEP)
+BEGIN = ActionType("begin", "begin to replace its etcd member", Stops.MEMBER, permit=UPKEEP.also_during(Activity.DATA_LOSS))
 STOP = ActionType("stop", "stop the control plane", Stops.MEMBER)
 REMOVE = ActionType("remove", "remove the etcd member of {subject}", Stops.MEMBER, changes_members=True)
 ADD = ActionType("add", "add a new etcd member for {subject}", Stops.MEMBER, changes_members=True)
@@ -51,7 +51,8 @@ class ReplaceMember(Phase):
 
     name = REPLACE_MEMBER
     title = "replacing a damaged etcd member"
-    permit = UPKEEP.also_during(Activity.REMOVAL, *OUT_OF_SERVICE)  # a learner that stays would keep every host from joining
+    # A learner that stays would keep every host from joining.
+    permit = UPKEEP.also_during(Activity.DATA_LOSS, Activity.REMOVAL, *OUT_OF_SERVICE)
     installs = False
     stall_reason = Reason.ETCD_UNHEALTHY
     changes_nodes = True

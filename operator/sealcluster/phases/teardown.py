@@ -5,7 +5,7 @@ Every host that was ever claimed is cleaned, verified and unclaimed. Workers are
 
 from sealcluster.core.activities import Activity
 from sealcluster.core.host_view import HostView
-from sealcluster.core.permits import CLUSTER_WORK, OUT_OF_SERVICE
+from sealcluster.core.permits import CLUSTER_WORK, OUT_OF_SERVICE, WITHOUT_ETCD
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.unknown import UNKNOWN, Answer
 from sealcluster.core.view import ClusterView
@@ -28,7 +28,7 @@ class Teardown(Phase):
 
     name = "teardown"
     title = "cleaning hosts"
-    permit = CLUSTER_WORK.also_during(Activity.DELETION, Activity.RESTORE, Activity.REMOVAL, *OUT_OF_SERVICE)
+    permit = CLUSTER_WORK.also_during(Activity.DELETION, *WITHOUT_ETCD, Activity.REMOVAL, *OUT_OF_SERVICE)
     cancel_on_deletion = False
     exclusive_jobs = frozenset({CLEAN_JOB})
 

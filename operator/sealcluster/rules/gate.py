@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
-from sealcluster.core.permits import Input, Permit
+from sealcluster.core.permits import WITHOUT_ETCD, Input, Permit
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.reuse import reusable
 from sealcluster.core.view import ClusterView
@@ -22,6 +22,7 @@ from sealcluster.rules.power.messages import how_to_end_maintenance
 _END_OF: Mapping[Activity, Callable[[str], Wait]] = {
     Activity.DELETION: lambda _host: waits.for_step("the deletion of the cluster", "teardown"),
     Activity.RESTORE: lambda _host: waits.RESTORE,
+    Activity.DATA_LOSS: lambda _host: waits.for_person("etcd's data to be back"),
     Activity.AFTER_RESTORE: lambda _host: waits.for_step("the restored etcd to be brought up to date", ETCD_RESTORE),
     Activity.REBUILD: lambda _host: waits.for_step("the control plane to be rebuilt", "init-control-plane"),
     Activity.CA_ROTATION: lambda _host: waits.for_step("the rotation of the CAs to end", REPLACE_AUTHORITIES),
@@ -93,8 +94,8 @@ class Gate:
         return host in self._set_aside and permit.concerns_only_its_host and Activity.MAINTENANCE not in permit.during
 
     def _is_relevant(self, problem: Problem, default: Permit) -> bool:
-        """Return False for a problem of postponed work, and for one that only describes a control plane in a restore."""
-        if self._view.restoring and Activity.RESTORE not in default.during:
+        """Return False for a problem of postponed work, and for one that only follows from a restore or from lost data."""
+        if self._view.activities.intersection(WITHOUT_ETCD) - default.during:
             return False
         return problem.cluster or not self._is_postponed(default, problem.host)
 

@@ -36,7 +36,8 @@ def replacement_guard(view: ClusterView, host: HostView) -> Guard | None:
     """
     if not host.was_control_plane or not view.initialized or host.entry is None:
         return None
-    if host.etcd_down_for >= ETCD_BROKEN:  # it is no use to the cluster, and may even keep the new ones from joining
+    is_broken = host.etcd_down_for >= ETCD_BROKEN or host.lost_data is not None
+    if is_broken:  # it is no use to the cluster, and may even keep the new ones from joining
         return None
     for other in view.hosts.values():
         if other.spec is None or not other.is_control_plane or other.name == host.name:

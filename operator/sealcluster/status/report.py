@@ -28,6 +28,7 @@ from sealcluster.phases.application_images import unready_add_on
 from sealcluster.phases.kubeconfig import own_address
 from sealcluster.phases.rollout import UNDRAINED
 from sealcluster.rules.diagnosis import Diagnosis, diagnoses
+from sealcluster.rules.etcd.data_loss import data_loss_problems
 from sealcluster.rules.etcd.health import NOSPACE, alarms, member_differences, space_warning
 from sealcluster.rules.names import PULL_IMAGES
 from sealcluster.rules.power.messages import explained_error
@@ -224,6 +225,7 @@ def all_problems(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[Pro
     unreachable = (h for h in view.hosts.values() if h.error is not None and (view.deleting or not (h.set_aside or h.booting)))
     found = [explained_error(view, host) for host in unreachable]
     found += [view.hold.problem] if view.hold is not None and view.hold.problem is not None else []
+    found += data_loss_problems(view)
     found += view.problems
     found += [p for plan in plans.values() for p in plan.problems]
     found += [f.problem for f in view.failures.values()]
@@ -265,6 +267,8 @@ def _working(
     transient = [p for p in problems if _passes(view, p, stuck)]
     if running:
         return Cause(_kind_of_work(view), after_cause(causes, _running_text(running, step, transient)))
+    if view.without_data:
+        return None  # what fails meanwhile follows from that, and must not hide it
     if transient:
         return Cause(Reason.PROGRESSING_WITH_RETRY, after_cause(causes, transient[0].message + _attempts_text(view)))
     if any(p.cluster and p.terminal and not _holds_only_some(view, p) for p in problems):

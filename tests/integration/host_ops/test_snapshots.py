@@ -4,7 +4,6 @@ import asyncio
 import fcntl
 import os
 import re
-import signal
 import subprocess
 from dataclasses import replace
 
@@ -36,21 +35,32 @@ done
 
 @pytest.fixture
 def etcd(m1, tmp_path):
-    """A running etcd in a container of the host. Returns a function that calls etcdctl."""
+    """A running etcd in a container of the host. Returns a function that calls etcdctl, and whose `start_on` gives etcd another data directory."""
     commands = binaries(["etcd", "etcdctl", "etcdutl"])
     port, peer = free_port(), free_port()
     client = f"http://127.0.0.1:{port}"
-    process = subprocess.Popen(
-        [commands["etcd"], "--data-dir", tmp_path / "etcd", "--listen-client-urls", client, "--advertise-client-urls", client,
-         "--listen-peer-urls", f"http://127.0.0.1:{peer}", "--initial-advertise-peer-urls", f"http://127.0.0.1:{peer}",
-         "--initial-cluster", f"default=http://127.0.0.1:{peer}"],
-        stderr=subprocess.DEVNULL,
-    )  # fmt: skip
+    running = []
 
     def ask(*words):
         return subprocess.run([commands["etcdctl"], f"--endpoints={client}", *words], capture_output=True, text=True, check=False)
 
-    wait_for(lambda: ask("endpoint", "health").returncode == 0, "etcd to answer", 60)
+    def stop():
+        for process in running:
+            process.kill()
+            process.wait()
+
+    def start_on(disk):
+        stop()
+        running.append(subprocess.Popen(
+            [commands["etcd"], "--data-dir", tmp_path / disk, "--listen-client-urls", client, "--advertise-client-urls", client,
+             "--listen-peer-urls", f"http://127.0.0.1:{peer}", "--initial-advertise-peer-urls", f"http://127.0.0.1:{peer}",
+             "--initial-cluster", f"default=http://127.0.0.1:{peer}"],
+            stderr=subprocess.DEVNULL,
+        ))  # fmt: skip
+        wait_for(lambda: ask("endpoint", "health").returncode == 0, "etcd to answer", 60)
+
+    ask.start_on = start_on
+    start_on("etcd")
     m1.box.tool("crictl", CRICTL)
     tools = m1.file("/proc/4711/root/usr/local/bin")
     tools.mkdir(parents=True)
@@ -62,8 +72,7 @@ def etcd(m1, tmp_path):
     m1.file("/proc/4711/exe").symlink_to("/usr/local/bin/etcd")
     m1.own()
     yield ask
-    os.kill(process.pid, signal.SIGKILL)
-    process.wait()
+    stop()
 
 
 async def taken(m1):
@@ -228,3 +237,42 @@ async def test_the_timer_spares_the_snapshot_from_before_an_update(m1, etcd):
         await done(m1, SetSafeguards("{}", replace(SCHEDULE, spared=(1,), spared_until=until)))
         age(m1)
         assert (tick(m1), [s.number for s in await taken(m1)]) == (0, left)
+
+
+OURS, OTHER = "5d0c1b6e-8f0a-4c43-9d55-0b7a5c1e2f34", "00000000-8f0a-4c43-9d55-0b7a5c1e2f34"
+
+
+def write_namespace(etcd, uid, times):
+    for _ in range(times):
+        etcd("put", "/registry/namespaces/kube-system", f"k8s\n\x0bkube-system*${uid}2")
+
+
+@pytest.mark.parametrize(("uid", "writes"), [(OTHER, 0), (OTHER, 5), (OURS, 1)], ids=["empty", "empty-and-ahead", "older"])
+async def test_an_etcd_without_its_data_displaces_no_snapshot(m1, etcd, uid, writes):
+    write_namespace(etcd, OURS, 3)
+    await done(m1, SetSafeguards("{}", SCHEDULE))
+    assert tick(m1) == 0
+    age(m1)
+    etcd.start_on("root-disk")
+    write_namespace(etcd, uid, writes)
+    assert tick(m1) == 65
+    for op in (TAKE, replace(TAKE, data_uid=OURS, least_revision=4)):
+        assert "etcd has lost its data" in (await do(m1, op)).log
+    assert [(s.number, s.revision) for s in await taken(m1)] == [(1, 4)]
+    etcd.start_on("etcd")
+    assert tick(m1) == 0
+
+
+async def test_the_last_good_snapshot_outlasts_older_data_that_catch_up(m1, etcd):
+    take = replace(TAKE, keep=1)
+    write_namespace(etcd, OURS, 3)
+    await done(m1, take)
+    etcd.start_on("old-copy")
+    write_namespace(etcd, OURS, 1)
+    assert (await do(m1, take)).rc == 65
+    write_namespace(etcd, OURS, 5)
+    await done(m1, take)
+    await done(m1, take)
+    assert [s.number for s in await taken(m1)] == [3, 1]
+    await done(m1, replace(take, data_uid=OURS))
+    assert [s.number for s in await taken(m1)] == [4]

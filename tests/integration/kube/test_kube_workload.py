@@ -124,6 +124,12 @@ async def test_the_facts_follow_the_nodes_of_the_cluster(workload: KubeWorkload,
     assert (facts.nodes["w1"].uid, facts.nodes["w1"].ready) == (node["metadata"]["uid"], True)
 
 
+async def test_the_facts_tell_whose_data_they_are_and_see_the_latest_write(workload: KubeWorkload, client: KubeClient, node) -> None:
+    facts = await workload.facts()
+    assert facts.data.uid == (await client.get(NAMESPACES, "kube-system"))["metadata"]["uid"]
+    assert facts.data.revision >= int(node["metadata"]["resourceVersion"])
+
+
 async def test_dns_is_ready_when_one_of_its_pods_is(workload: KubeWorkload, client: KubeClient) -> None:
     labels = {"k8s-app": "kube-dns"}
     template = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "coredns", "image": "coredns"}]}}

@@ -13,7 +13,8 @@ from sim.etcd.common import MINUTE, annotate, command_in, has, restore, snapshot
 from sim.etcd.test_backups import backed_up, begin, in_store
 from sim.simulate import PATIENCE, cluster, job_runs, simulate
 from simulator import scenarios
-from simulator.etcd_damage import INVALID_DATABASE, delete, diverge, found_anew, garble, member_on
+from simulator.etcd_damage import INVALID_DATABASE, delete, diverge, garble, member_on
+from simulator.lost_data import start_empty
 from simulator.simulation import released
 from simulator.specs import upgraded
 
@@ -31,18 +32,22 @@ async def replaced(sim, name):
     assert not sim.last.view.hosts[name].treatment.running
 
 
+def inflict(sim, damage, name):
+    damage(sim.model if damage is start_empty else sim.kube, sim.machine(name))
+
+
 def metrics(sim):
     return Metrics(lambda: [sim.last]).text().decode().replace('name="demo",namespace="default",', "")
 
 
-@pytest.mark.parametrize(("damage", "name"), [(garble, "m2"), (delete, "m3"), (found_anew, "m1"), (diverge, "m1")])
+@pytest.mark.parametrize(("damage", "name"), [(garble, "m2"), (delete, "m3"), (start_empty, "m1"), (diverge, "m1")])
 def test_a_damaged_member_is_replaced_without_losing_a_write(damage, name):
     async def scenario(sim):
         await sim.settled()
         before, seen = set(sim.kube.etcd.members), []
         old = member_on(sim.kube, sim.machine(name))
         sim.each.append(lambda r: seen.extend(k for k in (C.DRIFTED, C.STALLED) if r.conditions[k].status is ConditionStatus.TRUE))
-        damage(sim.kube, sim.machine(name))
+        inflict(sim, damage, name)
         write(sim, "after-the-damage")
         await replaced(sim, name)
         assert before - set(sim.kube.etcd.members) == {old.id}
@@ -123,12 +128,12 @@ def test_a_host_that_has_yet_to_join_is_no_third_member():
     simulate(repairing("m1", "m2"), scenario)
 
 
-@pytest.mark.parametrize("damage", [diverge, found_anew])
+@pytest.mark.parametrize("damage", [diverge, start_empty])
 def test_backups_come_from_the_other_members(damage):
     async def scenario(sim):
         await asyncio.sleep(MINUTE)
         before = set(in_store(sim))
-        damage(sim.kube, sim.machine("m1"))
+        inflict(sim, damage, "m1")
         await asyncio.sleep(25 * MINUTE)
         assert sim.last.conditions[C.STALLED].reason is Reason.ETCD_CORRUPT
         stored = {backup.revision for backup in set(in_store(sim)) - before}

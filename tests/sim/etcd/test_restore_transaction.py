@@ -90,7 +90,7 @@ def test_two_etcd_clusters_are_never_ready_and_a_restore_makes_them_one():
     async def scenario(sim):
         await sim.settled()
         request = await snapshot(sim)
-        other = EtcdCluster("0123456789abcdef", sim.kube.etcd.alive)  # somebody has restored m3 by hand
+        other = EtcdCluster("0123456789abcdef", sim.kube.etcd.alive, uid=sim.kube.etcd.uid)  # somebody has restored m3 by hand
         member = other.found("m3", f"https://{sim.machine('m3').address}:2380", "m3")
         sim.kube.former_etcd.append(other)
         sim.machine("m3").files.write(ETCD_DATA, f"{other.id}/{member.id}".encode())

@@ -16,7 +16,7 @@ from simulator import add_ons, invariants, logins, upgrades
 from simulator.model import api_server_files, certificate_texts, kubelet
 from simulator.model.expiry import API_SERVER_CERTIFICATE
 from simulator.model.kube import ModelKube
-from simulator.model.machine import ETCD_DATA, KUBELET_AUTHORITY, KUBELET_CERTIFICATE, PKI, Machine
+from simulator.model.machine import ETCD_DATA, KUBELET_AUTHORITY, KUBELET_CERTIFICATE, PKI, STRAY, Machine
 from simulator.model.volumes import ReplicatedStorage
 from simulator.remedy_checks import refused_remedies
 from simulator.simulation import Simulation
@@ -123,7 +123,7 @@ class Checks:
 
     @staticmethod
     def _second_etcd(servers: list[Machine]) -> Iterator[str]:
-        clusters = {m.files.text(ETCD_DATA).partition("/")[0] for m in servers}
+        clusters = {m.files.text(ETCD_DATA).removeprefix(STRAY).partition("/")[0] for m in servers}
         if len(clusters) > 1:
             yield f"API servers answer from {len(clusters)} etcd clusters"
 

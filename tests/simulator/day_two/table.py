@@ -105,6 +105,7 @@ OPERATIONS: dict[str, Operation] = {
     "jump-host-down": Operation(faults.stop_jump_host, after=("jump-host",), weight=0.5),
     "full-etcd": Operation(faults.fill_etcd),
     "damaged-member": Operation(faults.damage_member, _WITH_IMAGES, hosts=3, once=True),
+    "unmounted-etcd": Operation(faults.unmount_etcd, once=True),
     "closed-tunnel": Operation(faults.close_tunnel, _WITH_FLANNEL, hosts=2),
     "no-forwarding": Operation(faults.stop_forwarding, _WITH_FLANNEL, hosts=2),
     "deleted-network": Operation(faults.delete_network, _WITH_FLANNEL),

@@ -13,7 +13,7 @@ from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
 from simulator.model import certificate_texts, etcd_tuning, expiry
 from simulator.model.etcd import EtcdCluster, Member
 from simulator.model.kube import NODE_GRACE, ModelKube, ModelNode
-from simulator.model.machine import API_SERVER_CRASHES, ETCD_DATA, KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, PKI, Machine
+from simulator.model.machine import API_SERVER_CRASHES, ETCD_DATA, KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, PKI, STRAY, Machine
 from simulator.model.network import ADDRESS_PORT, Network
 from simulator.model.pod_network import PodNetwork
 from simulator.model.pods import StaticPods
@@ -65,6 +65,8 @@ class ControlPlanes:
     pods: StaticPods
     timing: Timing
     by_ca: dict[str, ModelKube] = field(default_factory=dict)
+    strays: dict[str, ModelKube] = field(default_factory=dict)
+    """By machine: the content of the empty or older etcd with which it has last started."""
     _up: dict[str, bool] | None = None
     """What `api_up` has found by machine, within `one_moment`."""
     _etcd_running: dict[tuple[str, str], bool] | None = None
@@ -97,8 +99,15 @@ class ControlPlanes:
         data = machine.files.text(ETCD_DATA)
         return data.partition("/")[2] or None
 
+    def stray_on(self, machine: Machine) -> ModelKube | None:
+        """Return what this machine's etcd and API server have in place of the cluster's data; None if they have those."""
+        stray = self.strays.get(machine.name)
+        return stray if stray is not None and machine.files.text(ETCD_DATA).startswith(STRAY) else None
+
     def etcd_of(self, machine: Machine, kube: ModelKube) -> EtcdCluster:
         """The etcd cluster whose data are on this machine; without any, the present one."""
+        if stray := self.stray_on(machine):
+            return stray.etcd
         cluster_id = machine.files.text(ETCD_DATA).partition("/")[0] if kube.former_etcd else ""
         return next((etcd for etcd in kube.former_etcd if etcd.id == cluster_id != kube.etcd.id), kube.etcd)
 
@@ -108,6 +117,8 @@ class ControlPlanes:
 
     def etcd_runs(self, machine: Machine, member: Member, now: float) -> bool:
         """True if this member runs on this machine with its own data."""
+        if self.strays and member.stray != (self.stray_on(machine) is not None):
+            return False
         if self._etcd_running is None:
             return self._etcd_runs(machine, member, now)
         key = machine.name, member.id
@@ -178,6 +189,10 @@ class ControlPlanes:
                 self._up[machine.name] = up
         return up
 
+    def _serves(self, machine: Machine | None, kube: ModelKube, now: float) -> bool:
+        """Return True if the API server on this machine answers from the cluster's data."""
+        return machine is not None and self.api_up(machine, kube, now) and self.stray_on(machine) is None
+
     def api_at(self, source: Machine, name: str, port: int, kube: ModelKube, now: float) -> bool:
         """True if a client on this machine reaches this cluster's API at ``https://name:port``."""
         address = self.network.resolve(source, name)
@@ -185,10 +200,10 @@ class ControlPlanes:
 
     def _api_at_address(self, source: Machine, address: str, port: int, kube: ModelKube, now: float) -> bool:
         target = self.network.target(source, address)
-        if target is not None and port == kube.port and self.api_up(target, kube, now):
+        if target is not None and port == kube.port and self._serves(target, kube, now):
             return True
         behind = self.network.external.get(address, ()) or self.load_balancer_backends(source, address, port, now)
-        return any(a != address and self.api_up(self.network.target(source, a), kube, now) for a in behind)
+        return any(a != address and self._serves(self.network.target(source, a), kube, now) for a in behind)
 
     def load_balancer_backends(self, machine: Machine, address: str, port: int, now: float) -> tuple[str, ...]:
         """Backend addresses of a load balancer that runs on this machine as a static pod and serves this address."""
@@ -258,7 +273,7 @@ class ControlPlanes:
     def _renew_leases(self, kube: ModelKube, now: float) -> None:
         """A scheduler or controller manager only talks to the API server of its own machine."""
         machines = (self.network.named.get(member.machine) for member in kube.etcd.members.values())
-        serving = [machine for machine in machines if machine is not None and self.api_up(machine, kube, now)]
+        serving = [machine for machine in machines if machine is not None and self._serves(machine, kube, now)]
         for name in ("kube-controller-manager", "kube-scheduler"):
             holder = next((machine for machine in serving if self.pods.answers(machine, f"{name}.yaml", now)), None)
             if holder is not None:

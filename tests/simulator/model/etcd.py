@@ -7,10 +7,12 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
+from sealcluster.core.data_identity import DataMark
 from sealcluster.core.facts import EtcdAlarm, EtcdDatabase
 from sealcluster.core.facts import ObservedMember as MemberFacts
 
 MIB = 1 << 20
+WRITES_PER_SECOND = 10
 NO_SPACE = "etcdserver: mvcc: database space exceeded"
 
 
@@ -39,6 +41,8 @@ class Member:
     """A fault: the words with which it ends at every start, because its data are damaged."""
     diverged: bool = False
     """A fault: it runs with other values than the rest."""
+    stray: bool = False
+    """True if it runs on the data that its machine has in place of the cluster's. It has the ID of the true member."""
 
 
 @dataclass
@@ -63,7 +67,15 @@ class EtcdCluster:
     """Major and minor version of its first member, if a restore has made it. Older members cannot join."""
     content: dict[str, Any] | None = None
     """What it held when a restore replaced it; None while it is the cluster's etcd."""
+    uid: str = "uid-of-an-empty-etcd"
+    """UID of its namespace kube-system."""
+    lost_seconds: float = 0.0
+    """The time whose writes it lacks."""
     _made: int = 0
+
+    def mark(self, now: float) -> DataMark:
+        """Return what a read of kube-system answers. The components of Kubernetes write all the time, also to an empty etcd."""
+        return DataMark(self.uid, int((now - self.lost_seconds) * WRITES_PER_SECOND))
 
     @property
     def alarm(self) -> bool:

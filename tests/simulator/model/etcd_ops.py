@@ -8,6 +8,7 @@ import hashlib
 import re
 from typing import Any
 
+from sealcluster.core.data_identity import DataMark
 from sealcluster.core.facts import Snapshot
 from sealcluster.core.images import version_numbers
 from sealcluster.core.ops import (
@@ -30,7 +31,6 @@ from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import ETCD_DATA, MANIFESTS
 from simulator.model.restart_ops import ON_TRIAL
 
-WRITES_PER_SECOND = 10
 CONTENT = (
     "nodes",
     "tokens",
@@ -61,16 +61,38 @@ async def take_snapshot(run: Execution, op: TakeSnapshot) -> None:
     if machine.files.full:
         raise Failed(73, "taking a snapshot of etcd: a tenth of the disk must stay free for etcd")
     taken = run.now
+    mark = planes.etcd_of(machine, kube).mark(taken)
+    _check_data(run, op, mark)
     content = copy.deepcopy(planes.etcd_of(machine, kube).content or {name: getattr(kube, name) for name in CONTENT})
     await run.spend(1.0)
     if machine.damages_snapshots:
         raise Failed(1, "taking a snapshot of etcd: the snapshot is damaged: database is invalid")
     number = machine.snapshots[0].number + 1 if machine.snapshots else 1
-    snapshot = Snapshot(number, taken + machine.skew, int(taken * WRITES_PER_SECOND), 1 << 20, op.version)
+    snapshot = Snapshot(number, taken + machine.skew, mark.revision, 1 << 20, op.version)
+    if op.data_uid:
+        machine.last_good_snapshots = frozenset()
+    spared = machine.last_good_snapshots.union(op.spared)
     known = (snapshot, *machine.snapshots)
-    machine.snapshots = tuple(s for place, s in enumerate(known) if place < op.keep or s.number in op.spared)
+    machine.snapshots = tuple(s for place, s in enumerate(known) if place < op.keep or s.number in spared)
+    machine.snapshot_uids[snapshot.revision] = mark.uid
     machine.snapshot_contents[snapshot.revision] = content
     run.model.snapshots[hashlib.sha256(content_of(snapshot)).hexdigest()] = content
+
+
+def _check_data(run: Execution, op: TakeSnapshot, mark: DataMark) -> None:
+    """Fail if the member lacks the data that the job expects, or else those of the machine's snapshots."""
+    machine = run.machine
+    lost = Failed(65, "taking a snapshot of etcd: etcd has lost its data")
+    if op.data_uid:
+        if mark.uid != op.data_uid or mark.revision < op.least_revision:
+            raise lost
+        if run.model.control_planes.stray_on(machine) is not None:
+            run.model.violate(f"{machine.name}: a snapshot is taken of an etcd that has lost its data")
+    elif machine.snapshots:
+        same = [each for each in machine.snapshots if machine.snapshot_uids.get(each.revision, mark.uid) == mark.uid]
+        if not same or mark.revision < same[0].revision:
+            machine.last_good_snapshots |= {(same or machine.snapshots)[0].number}
+            raise lost
 
 
 def _compare_members(run: Execution) -> None:
@@ -208,13 +230,14 @@ async def restore_snapshot(run: Execution, op: RestoreSnapshot) -> None:
         content = _read_snapshot(run, op.revision)
     if old := [m.name for m in kube.etcd.members.values() if planes.etcd_runs(run.model.machine(m.machine), m, run.now)]:
         run.model.violate(f"{machine.name}: etcd is restored while it runs on {', '.join(old)}")
+    uid = machine.snapshot_uids.get(op.revision, planes.etcd_of(machine, kube).uid)
     kube.etcd.content = {name: getattr(kube, name) for name in CONTENT}
     kube.former_etcd.append(kube.etcd)
     for name, value in content.items():
         setattr(kube, name, copy.deepcopy(value))
     cluster_id = hashlib.sha256(run.job.digest.encode()).hexdigest()[:16]
     kube.etcd = EtcdCluster(
-        cluster_id, kube.etcd.alive, own_quota=kube.etcd.own_quota, version=_minor(_image_in(machine.aside["etcd.yaml"]))
+        cluster_id, kube.etcd.alive, own_quota=kube.etcd.own_quota, uid=uid, version=_minor(_image_in(machine.aside["etcd.yaml"]))
     )
     member = kube.etcd.found(machine.owner.name if machine.owner else "", machine.peer_url, machine.name)
     machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())

@@ -32,6 +32,8 @@ KUBELET_CERTIFICATE, KUBELET_AUTHORITY = "/var/lib/kubelet/pki/kubelet-client-cu
 ADMIN_CONF = "/etc/kubernetes/admin.conf"
 KUBELET = "/var/lib/kubelet"
 ETCD_DATA = "/var/lib/etcd/member"
+STRAY = "stray:"
+"""The beginning of that file if etcd has started without the cluster's data."""
 REBOOT_REQUIRED = "/run/reboot-required"
 WRITEBACK = 30.0
 """Seconds after which the kernel has written unflushed data to the disk."""
@@ -205,6 +207,10 @@ class Machine:
     """Snapshots of etcd, the newest first."""
     snapshot_contents: dict[int, dict[str, Any]] = field(default_factory=dict)
     """What the cluster's API had, by the revision of the snapshot."""
+    snapshot_uids: dict[int, str] = field(default_factory=dict)
+    """The UID of kube-system in each of them."""
+    last_good_snapshots: frozenset[int] = frozenset()
+    """Numbers of those that stay because etcd was found without its data."""
     schedule: SnapshotSchedule | None = None
     """What its timer for snapshots goes by."""
     aside: dict[str, bytes] = field(default_factory=dict)

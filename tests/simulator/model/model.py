@@ -82,6 +82,7 @@ class Model:
         number = len(self.control_planes.by_ca) + self.ledger.init_starts[owner]
         kube = ModelKube(owner, ca, domain, port, version, EtcdCluster(f"{self.seed & 0xFFFF:08x}{number:08x}", self._member_alive))
         kube.etcd.own_quota = lambda member: int(etcd_tuning.of(self.machine(member.machine)).get(etcd_tuning.QUOTA, 0))
+        kube.etcd.uid = f"uid-of-{owner}"
         kube.admins_bound = version_numbers(version) >= (1, 29)
         if (before := self.control_planes.by_ca.get(ca)) is not None:
             kube.former_etcd = [*before.former_etcd, before.etcd]

@@ -216,4 +216,5 @@ def _etcd(model: Model, machine: Machine, now: float) -> EtcdFacts | None:
     healthy = model.control_planes.etcd_healthy(machine, kube, now)
     members = etcd.member_list() if healthy else ()  # reading the list needs the quorum
     alarms = tuple(sorted(etcd.alarms, key=repr))
-    return EtcdFacts(etcd.id, member_id, healthy and not alarms, members, etcd_version(machine), etcd.database(member), alarms)
+    data = etcd.mark(now) if healthy else None
+    return EtcdFacts(etcd.id, member_id, healthy and not alarms, members, etcd_version(machine), etcd.database(member), alarms, data)

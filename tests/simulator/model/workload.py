@@ -16,9 +16,9 @@ from sealcluster.core.observed_cluster import ARCH_LABEL
 from sealcluster.core.ports import PKI, ApiServer, DrainPods
 from sealcluster.core.ports.workload import OFF_FOR_GOOD, OFF_FOR_NOW, OUT_OF_SERVICE, Remains
 from simulator.model import lost_nodes
-from simulator.model.etcd import NO_SPACE
-from simulator.model.etcd_ops import WRITES_PER_SECOND
+from simulator.model.etcd import NO_SPACE, WRITES_PER_SECOND
 from simulator.model.kube import ModelKube, ModelNode
+from simulator.model.machine import Machine
 from simulator.model.model import Model
 from simulator.model.objects import ObjectApi
 from simulator.model.programs import stored_config_map
@@ -57,11 +57,16 @@ class ModelWorkload:
             if kube is None or not ready or self._parent.failing:
                 return ClusterFacts(error="no control-plane host answered")
             self._model.control_planes.sync_nodes(kube, self._model.now())
+        host, machine = next(iter(ready.items()))
+        data = self._model.control_planes.etcd_of(machine, kube).mark(self._model.now())
+        kube = self._model.control_planes.stray_on(machine) or kube
         nodes = {name: _facts(node) for name, node in kube.nodes.items()}
         dns = any(node.ready for node in kube.nodes.values()) and not self._model.control_planes.pod_network.dns_starting
         return ClusterFacts(
             crowded_dns=_crowded_dns(kube),
             reachable=True,
+            answered_by=host,
+            data=data,
             nodes=nodes,
             ready_control_plane=frozenset(ready) - {""},
             address_serves="" in ready,
@@ -69,16 +74,16 @@ class ModelWorkload:
             has_dns_deployment="coredns" not in kube.deleted_addons,
         )
 
-    def _ready(self, kube: ModelKube | None) -> list[str]:
+    def _ready(self, kube: ModelKube | None) -> dict[str, Machine]:
         if kube is None:
-            return []
-        ready = []
+            return {}
+        ready = {}
         for endpoint in self._endpoints:
             machine = self._model.network.at(endpoint.address) if endpoint.host else self._model.holder(endpoint.address)
             if machine is None or endpoint.port != kube.port or not self._model.network.operator_reaches(machine):
                 continue
             if self._model.control_planes.api_up(machine, kube, self._model.now()):
-                ready.append(endpoint.host)
+                ready[endpoint.host] = machine
         return ready
 
     async def _latency(self) -> None:
@@ -89,14 +94,17 @@ class ModelWorkload:
         await self._latency()
         kube = self._model.control_planes.by_ca.get(self._ca)
         with self._model.control_planes.one_moment():
-            if kube is None or not self._ready(kube) or self._parent.failing:
+            ready = self._ready(kube)
+            if kube is None or not ready or self._parent.failing:
                 raise TransientError(f"{what}: no control-plane host answered", reason=Reason.ENDPOINT_UNREACHABLE)
             if reads_nodes:
                 self._model.control_planes.sync_nodes(kube, self._model.now())
-        return kube
+        return self._model.control_planes.stray_on(next(iter(ready.values()))) or kube
 
     async def _writable(self, what: str, *, reads_nodes: bool = True) -> ModelKube:
         kube = await self._kube(what, reads_nodes=reads_nodes)
+        if any(kube is stray for stray in self._model.control_planes.strays.values()):
+            self._model.violate(f"{what}: it is written to an etcd that has lost its data")
         if kube.etcd.alarms:
             raise TransientError(f"{what}: 500 {NO_SPACE}", reason=Reason.ENDPOINT_UNREACHABLE)
         return kube

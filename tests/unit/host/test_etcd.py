@@ -1,5 +1,6 @@
 """Parsing the output of etcd 3.5 and 3.6, from the gateway and from etcdctl."""
 
+import base64
 import json
 
 import pytest
@@ -90,3 +91,26 @@ def test_alarms_are_named_with_their_members():
 def test_the_quota_is_that_of_the_status_else_of_the_manifest_else_the_default(fields, flags, quota):
     facts = parse_etcd(status_with(dbSize=300, dbSizeInUse=200, **fields), MEMBERS, flags)
     assert facts.database == EtcdDatabase(size=300, used=200, quota=quota, revision=7)
+
+
+UID = "5d0c1b6e-8f0a-4c43-9d55-0b7a5c1e2f34"
+
+
+@pytest.mark.parametrize(
+    ("stored", "uid"),
+    [
+        (f'k8s\0\n\x0bkube-system\x12\0\x1a\0"\0*${UID}2\0', UID),
+        (f'{{"metadata":{{"uid":"{UID}"}}}}', UID),
+        ("k8s:enc:aescbc:v1:key:x", ""),
+    ],
+    ids=["protobuf", "json", "encrypted"],
+)
+def test_the_identity_of_the_data_is_read_from_kube_system(stored, uid):
+    answer = {"header": {"revision": "812"}, "kvs": [{"value": base64.b64encode(stored.encode()).decode()}]}
+    data = parse_etcd(STATUS, MEMBERS, data=json.dumps(answer)).data
+    assert (data.uid, data.revision) == (uid, 812)
+
+
+@pytest.mark.parametrize("answer", ["", '{"code":14,"message":"etcdserver: request timed out"}'])
+def test_a_read_that_has_failed_is_no_evidence_of_lost_data(answer):
+    assert parse_etcd(STATUS, MEMBERS, data=answer).data is None

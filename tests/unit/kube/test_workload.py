@@ -101,8 +101,10 @@ async def test_only_the_first_request_waits_for_a_host_that_was_powered_off(api:
         api.will((200, {"items": []}))
         await workloads.open("t/demo", endpoints, "d", AUTHORITIES).serving_requests()
     assert asked == ["m1", "m2", "m2", "m2"]
-    api.will((200, {}), (200, {"items": []}), (200, {"items": []}))
-    assert (await workloads.open("t/demo", endpoints, "d", AUTHORITIES).facts()).ready_control_plane == {"m2"}
+    api.will((200, {}), (200, {"items": []}), (200, {"items": []}), (200, {"items": [], "metadata": {"resourceVersion": "7"}}))
+    facts = await workloads.open("t/demo", endpoints, "d", AUTHORITIES).facts()
+    assert facts.ready_control_plane == {"m2"}
+    assert facts.answered_by == "m2"
     await workloads.close()
 
 

@@ -152,9 +152,10 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.ETCD_CORRUPT: for_cluster(
         C.ETCD_HEALTHY,
         TERMINAL,
-        "The data of an etcd member are damaged, or differ from those of the others. With spec.hostRepair.rebuild, SealCluster replaces "
+        "The data of an etcd member are damaged or lost, as after a failed mount, or differ from those of the others. "
+        "With spec.hostRepair.rebuild, SealCluster replaces "
         "the member. It never clears the alarm CORRUPT.",
-        "Restore etcd from a snapshot of another host than the message names, unless the message offers to replace the member.",
+        "Restore etcd from a snapshot of another host than the message names, unless the message offers another way.",
     ),
     Reason.ETCD_MEMBERS_DIFFER: for_cluster(
         C.ETCD_HEALTHY,

@@ -64,6 +64,10 @@ class TakeSnapshot(Op):
     """Numbers of older snapshots that stay."""
     urgent: bool = False
     """True if it runs with the usual priority, not with the lowest."""
+    data_uid: str = ""
+    """UID of kube-system, which the member must still have. If it is empty, the member's data must continue those of the host's snapshots."""
+    least_revision: int = 0
+    """The revision that it must have beside that UID."""
 
 
 @operation(script="op_prepare_restore", repeatable=True, secrets={}, unit="")

@@ -5,7 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from sealcluster.core.data_identity import Loss
 from sealcluster.core.facts import ClusterFacts, ServingRequest
+from sealcluster.core.ports import Workload
+from sealcluster.core.quorum import members_of_other_etcd
+from sealcluster.core.state import DataRecord
 from sealcluster.core.unknown import UNKNOWN
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
@@ -16,6 +20,7 @@ from sealcluster.engine.monitors.leases import LeaseMonitor
 from sealcluster.engine.monitors.polled import Polled, attempt
 from sealcluster.engine.monitors.upgrade import DeprecatedApis, StoredSettings
 from sealcluster.engine.monitors.volumes import VolumeMonitor
+from sealcluster.rules.etcd.data_identity import loss_in, nodes_match
 
 NODES_SETTLE = 60.0
 """Seconds after the last change of the ready nodes during which their kubelets may still ask for certificates."""
@@ -58,7 +63,7 @@ class ClusterProbes:
         facts = ClusterFacts()
         view = known.control_plane_view()
         if known.pki is not None and view.joined_control_plane:
-            facts = await known.workload(view).facts()
+            facts = await self._facts_of_own_data(view)
         if not facts.reachable:
             return facts
         if known.state.hardened:
@@ -77,6 +82,42 @@ class ClusterProbes:
         )
         facts = await self._volumes.observe(facts)
         return replace(facts, add_ons=await self._add_ons.observe(facts))
+
+    async def _facts_of_own_data(self, view: ClusterView) -> ClusterFacts:
+        """Return the answer of the first API server that has the cluster's data. Those that lacked them last time are asked again."""
+        known = self._known
+        expected = known.data.expected()
+        if expected is None:
+            return await known.workload(view).facts()
+        left_out = members_of_other_etcd(view).union(filter(known.data.loss_of_member, view.hosts))
+        losses: dict[str, Loss] = {}
+        while True:
+            workload = known.workload(view, without=left_out.union(losses))
+            facts = await workload.facts()
+            loss, is_proven = await self._judge(workload, facts, expected)
+            if loss is None:
+                known.data.saw_api(facts, losses, expected, is_proven=is_proven)
+                return facts
+            losses[facts.answered_by] = loss
+
+    async def _judge(self, workload: Workload, facts: ClusterFacts, expected: DataRecord) -> tuple[Loss | None, bool]:
+        """Return the loss that this answer shows, and whether it is proven to be from the cluster's data.
+
+        Without an identity on record, the Nodes alone prove nothing: kubelets that have just started register with an
+        empty etcd too. But nothing creates kubeadm's configuration and CoreDNS there.
+        """
+        if facts.data is None:
+            return None, False
+        if expected.uid:
+            loss = loss_in(facts.data, expected)
+            return loss, loss is None
+        has_every_node = nodes_match(self._known.view({}), facts)
+        if facts.has_dns_deployment:
+            return None, has_every_node
+        version = await attempt("reading kubeadm's configuration", workload.kubeadm_version())
+        if version is UNKNOWN:
+            return None, False
+        return (None, has_every_node) if version else (Loss.OTHER_DATA, False)
 
     async def _serving_requests(self, facts: ClusterFacts) -> tuple[ServingRequest, ...]:
         """Return the kubelets' requests for serving certificates, or the last known ones if listing them fails.

@@ -78,7 +78,7 @@ def _source_host(view: ClusterView) -> HostView | None:
     All hosts have snapshots of the same data, so one is enough.
     """
     hosts = [host for host in view.joined_control_plane if host.facts is not None and not host.leaving]
-    hosts = [host for host in hosts if not damage_of(view, host) and not host.treatment.member]
+    hosts = [host for host in hosts if not damage_of(view, host) and not host.treatment.member and host.lost_data is None]
     if any(ready_waits_for(view, host) for host in hosts):  # the first snapshots are one round, whichever ends first
         return None
     with_snapshots = [host for host in hosts if _snapshots(host) and not has_former_snapshots(host)]
@@ -100,8 +100,11 @@ def _was_restored_by_hand(view: ClusterView, host: HostView, newest: Backup) -> 
     """Return whether the host's snapshot, whose revision is not above the newest backup's, was taken after it.
 
     Somebody has then restored etcd by hand. The clocks of the hosts and that of the store must agree on the order,
-    because either may be wrong.
+    because either may be wrong. If the member is ahead of the backup by now, the snapshot is from a time without its disk.
     """
+    etcd = host.facts.etcd if host.facts is not None else None
+    if etcd is None or etcd.data is None or etcd.data.revision > newest.revision:
+        return False
     snapshot = _snapshots(host)[0]
     age = view.clock_of(host) - snapshot.time
     later_by_hosts = round(snapshot.time) > newest.time
@@ -116,6 +119,8 @@ def outdated_backups(view: ClusterView) -> tuple[Backup, ...]:
     """
     settings = view.spec.etcd.backup
     if settings is None or view.backups is None or not view.backups.found:
+        return ()
+    if view.without_data:  # an earlier release may have stored the newest ones from that member
         return ()
     newest = view.backups.found[0]
     max_age = duration(settings.max_age).total_seconds() if settings.max_age else float("inf")

@@ -8,12 +8,13 @@ from typing import NamedTuple
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, RESTORE_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import ManagedBy
+from sealcluster.core.data_identity import Loss
 from sealcluster.core.facts import Snapshot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
 from sealcluster.core.journal_steps import INIT_SCRIPT
 from sealcluster.core.plan import Problem
-from sealcluster.core.quorum import foreign_members
+from sealcluster.core.quorum import foreign_members, members_of_other_etcd
 from sealcluster.core.requests import refusal_of, unused_value
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -59,6 +60,7 @@ def obstacle(view: ClusterView, request: str) -> Obstacle | None:
         _every_member_answers,
         _lost_hosts_are_lost,
         _snapshot_exists,
+        _data_are_ours,
         _snapshot_is_readable,
         _version_can_return,
     )
@@ -125,6 +127,15 @@ def _snapshot_exists(view: ClusterView, request: str) -> Obstacle | None:
         return Obstacle("there is no such snapshot")
     if host.leaving:
         return Obstacle(f"{host.name} leaves the cluster, so that its snapshots cannot be used")
+    return None
+
+
+def _data_are_ours(view: ClusterView, request: str) -> Obstacle | None:
+    """Require that a member which has started empty does not replace the data of those that still have the cluster's."""
+    name, revision = parse_request(request)
+    restores_other_data = revision == 0 and view.hosts[name].lost_data is Loss.OTHER_DATA
+    if restores_other_data and _best_survivor(view) is not None:
+        return Obstacle(f"etcd has lost its data on {name}")
     return None
 
 
@@ -236,8 +247,8 @@ def second_cluster_problems(view: ClusterView) -> tuple[Problem, ...]:
 
     Hosts that leave do not count, because they are cleaned anyway. Nor does one whose member is being replaced.
     """
-    foreign = (host for host in view.control_plane if host.name in foreign_members(view) and not host.treatment.member)
-    names = ", ".join(host.name for host in foreign if view.joined(host))
+    foreign = (host for host in view.control_plane if host.name in members_of_other_etcd(view) and not host.treatment.member)
+    names = ", ".join(host.name for host in foreign if view.joined(host) and host.lost_data is None)
     if not names:
         return ()
     text = f"there are two etcd clusters: the one on {names} has another cluster ID and other data than the rest"

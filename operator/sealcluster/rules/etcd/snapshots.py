@@ -15,7 +15,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.rules.generations import keys_digest
 from sealcluster.rules.names import ETCD_SNAPSHOTS, NEW_MEMBER_JOB
 
-SNAPSHOTS = UPKEEP.also_during(Activity.MAINTENANCE, Activity.REMOVAL).without(*RECORDS)
+SNAPSHOTS = UPKEEP.also_during(Activity.DATA_LOSS, Activity.MAINTENANCE, Activity.REMOVAL).without(*RECORDS)
 """A snapshot is most useful when something else is wrong."""
 TAKE = ActionType("take", "take a snapshot of etcd", Stops.NOTHING, permit=SNAPSHOTS)
 TAKE_FIRST = ActionType("take-first", "take the first snapshot of etcd", Stops.NOTHING)
@@ -41,7 +41,9 @@ ROLLBACK_PERIOD = 7 * DAY
 
 
 def has_healthy_member(host: HostView) -> bool:
-    """Return whether the etcd member on this host answers and is healthy."""
+    """Return whether the etcd member on this host answers, is healthy and has the cluster's data."""
+    if host.lost_data is not None:
+        return False
     return host.facts is not None and host.facts.etcd is not None and host.facts.etcd.healthy
 
 

@@ -27,7 +27,7 @@ from sealcluster.rules.power.repair import has_absent_bmc, is_dead, is_overdue, 
 from sealcluster.rules.power.requests import is_still_urgent, may_cycle_despite_hold, needs_drain, reason_to_stay_reachable
 from sealcluster.rules.requests import requested
 
-POWER_CONTROL = permits.UPKEEP.also_during(Activity.RESTORE, Activity.DELETION, Activity.REMOVAL, *permits.OUT_OF_SERVICE)
+POWER_CONTROL = permits.UPKEEP.also_during(*permits.WITHOUT_ETCD, Activity.DELETION, Activity.REMOVAL, *permits.OUT_OF_SERVICE)
 """Restores and deletions need every host."""
 POWERING_ON = POWER_CONTROL.without(*permits.RECORDS)
 """That is the safe direction, and the host may be the only one that can confirm the records."""

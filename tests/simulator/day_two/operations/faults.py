@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from sealcluster.api.conditions import Reason
-from simulator import add_ons, etcd_damage
+from simulator import add_ons, etcd_damage, lost_data
 from simulator.day_two.administrator import Administrator
 from simulator.day_two.lasting import Fault, has_reason, names_host, network_names
 from simulator.model import lost_nodes
@@ -116,6 +116,22 @@ async def damage_member(admin: Administrator) -> None:
     damage(admin.kube, admin.model.machine(admin.rng.choice(working).machine))
     admin.spec["hostRepair"] = {**admin.spec.get("hostRepair", {}), "rebuild": True}
     admin.apply()
+
+
+async def unmount_etcd(admin: Administrator) -> None:
+    """Reboot the oldest member's host without etcd's disk, and leave it so for ten minutes after the status has said that."""
+    etcd, planes = admin.kube.etcd, admin.model.control_planes
+    first = etcd.voters()[0]
+    machine = admin.model.machine(first.machine)
+    if not etcd.alive(first):
+        return
+    mount = lost_data.start_empty(admin.model, machine)
+
+    def lasts() -> bool:
+        return planes.stray_on(machine) is not None
+
+    sign = has_reason(Reason.ETCD_CORRUPT, host=first.name)
+    admin.faults.append(Fault(f"{first.name} lacks etcd's disk", sign, mount, lasts, prevents_ready=lasts, delay=600))
 
 
 def _break_pod_traffic(admin: Administrator, broken: set[str], what: str) -> None:

@@ -1,13 +1,18 @@
 # Queries the etcd member of this host. With curl it uses etcd's JSON gateway: that costs a tenth of running etcdctl in the container, and
 # hosts are observed often. Without curl it runs etcdctl in the container, through crictl or ctr.
 
-# ask_etcd: prints the member's status, then the section etcd-members. Both use one connection.
+# The key whose UID identifies the cluster's data, and the same in Base64.
+identity_key=/registry/namespaces/kube-system
+identity_request='{"key":"L3JlZ2lzdHJ5L25hbWVzcGFjZXMva3ViZS1zeXN0ZW0="}'
+
+# ask_etcd: prints the member's status, then the sections etcd-members and etcd-data. All use one connection.
 ask_etcd() {
 	pki=$R/etc/kubernetes/pki/etcd
 	[ -r "$pki/server.key" ] && command -v curl >/dev/null 2>&1 || return 1
 	set -- -s -f --noproxy '*' --connect-timeout 2 --max-time 5 --cacert "$pki/ca.crt" --cert "$pki/server.crt" --key "$pki/server.key"
 	curl -q --fail-early "$@" -d '{}' -w "\\n=$N etcd-members\\n" https://127.0.0.1:2379/v3/maintenance/status \
-		--next "$@" -d '{"linearizable":true}' https://127.0.0.1:2379/v3/cluster/member/list 2>/dev/null
+		--next "$@" -d '{"linearizable":true}' -w "\\n=$N etcd-data\\n" https://127.0.0.1:2379/v3/cluster/member/list \
+		--next "$@" -d "$identity_request" https://127.0.0.1:2379/v3/kv/range 2>/dev/null
 }
 
 # running_container <name>: the id of this container of the control plane; empty if it does not run. Fails if the container runtime does not

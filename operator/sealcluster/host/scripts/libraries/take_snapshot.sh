@@ -2,7 +2,7 @@
 # gets a number.
 # etcd's tools run on the host, out of the file system of etcd's container: inside the container, the memory that they need would count as etcd's.
 # Uses: etcd snapshot etcd_tools
-# Variables: version keep spared
+# Variables: version keep spared data_uid least_revision
 doing='taking a snapshot of etcd'
 work=$snapshots/.work
 here=https://127.0.0.1:2379
@@ -109,6 +109,38 @@ check_room() {
 		fail "$doing: it needs $((needed / 1024)) MiB for a while, and a tenth of the disk must stay free for etcd: $usage" 73
 }
 
+# uid_here: the UID of kube-system in this member; empty if it is missing or encrypted. host/etcd.py reads it in the same way.
+uid_here() {
+	etcdctl_here get "$identity_key" --print-value-only 2>/dev/null | LC_ALL=C grep -a -o -E '(\*\$|"uid":")[0-9a-f-]{36}' | head -n 1 | tail -c 37
+}
+
+# Fails if the member has started empty or with older data, because its snapshots would displace the good ones. The timer has nothing to compare
+# with but those. Old data reach any revision in time, so the last good snapshot then stays until SealCluster has vouched for the data again.
+check_data() {
+	lost="$doing: etcd has lost its data"
+	uid=$(uid_here)
+	reached=$(revision_at "$here" 2>/dev/null) || fail "$doing: its member is not healthy" 69
+	if [ -n "$data_uid" ]; then
+		[ "${uid:-$data_uid}" = "$data_uid" ] || fail "$lost: kube-system has the UID $uid, not $data_uid" 65
+		[ "$reached" -ge "$least_revision" ] || fail "$lost: its revision is $reached, and was $least_revision" 65
+		return
+	fi
+	for good in $(numbers); do
+		[ -z "$uid" ] || LC_ALL=C grep -q -s -F -e "$uid" "$snapshots/$good.db" || continue
+		read -r _ earlier _ <"$snapshots/$good.proof" && number "$earlier" || continue
+		[ "$reached" -lt "$earlier" ] || return 0
+		refuse_data "$good" "its revision is $reached, and was $earlier"
+	done
+	good=$(numbers | head -n 1)
+	[ -z "$good" ] || refuse_data "$good" 'no snapshot of this host has its namespace kube-system'
+}
+
+# refuse_data <number of the last good snapshot> <evidence>
+refuse_data() {
+	touch "$snapshots/$1.last-good" && sync "$snapshots"
+	fail "$lost: $2" 65
+}
+
 save() {
 	rm -rf "$work"
 	mkdir -p "$work" || fail "$doing: making $work failed: $(disk_usage "$S")"
@@ -189,7 +221,9 @@ keep_it() {
 	size=$(stat -c %s "$work/db")
 	mv "$work/db" "$new.db" && sync "$new.db" && replace "$new.proof" "$taken $revision $size $version" ||
 		fail "$doing: writing $new.db failed: $(disk_usage "$S")"
+	[ -z "$data_uid" ] || rm -f "$snapshots"/*.last-good
 	numbers | tail -n "+$((keep + 1))" | while read -r old; do
+		[ ! -e "$snapshots/$old.last-good" ] || continue
 		case " $spared " in
 		*" $old "*) ;;
 		*) rm -f "$snapshots/$old.proof" "$snapshots/$old.db" ;;
@@ -213,6 +247,7 @@ take_snapshot() {
 	[ -n "${1-}" ] || yield_to_etcd
 	[ -n "${1-}" ] || compare_members
 	check_room
+	check_data
 	save
 	if find_tool; then prove; else check_digest; fi
 	keep_it

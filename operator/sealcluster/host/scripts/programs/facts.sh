@@ -326,7 +326,10 @@ if [ -n "$WANT_ETCD" ]; then
 			section etcd-status
 			etcdctl_in "$container" endpoint status -w json 2>/dev/null
 			section etcd-members
-			etcdctl_in "$container" member list -w json 2>/dev/null
+			if etcdctl_in "$container" member list -w json 2>/dev/null; then
+				section etcd-data
+				etcdctl_in "$container" get "$identity_key" -w json 2>/dev/null
+			fi
 		fi
 		;;
 	esac

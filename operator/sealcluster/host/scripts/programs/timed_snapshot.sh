@@ -7,6 +7,7 @@ umask 077
 step=etcd-snapshot-timer
 digest=timer
 flush=''
+data_uid='' least_revision=0
 
 # The host must still belong to the cluster, and to the manager that has set the timer.
 is_ours() {

@@ -1,0 +1,113 @@
+"""Remembers what identifies the cluster's data, and which hosts answer from other data."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping
+from dataclasses import replace
+
+from sealcluster.core.activities import running_restore
+from sealcluster.core.data_identity import Loss
+from sealcluster.core.errors import TransientError
+from sealcluster.core.facts import ClusterFacts, HostFacts, Snapshot
+from sealcluster.core.state import DataRecord
+from sealcluster.engine.state_store import StateStore
+from sealcluster.rules.etcd.data_identity import loss_in, next_setback, reached_by_most, recorded_data
+
+log = logging.getLogger("sealcluster.engine")
+
+
+class DataMonitor:
+    """The verdicts on the answers of etcd members and API servers. Its record is ahead of the stored one."""
+
+    def __init__(self, store: StateStore) -> None:
+        self._store = store
+        self._record = DataRecord()
+        self._of_members: dict[str, Loss | None] = {}
+        self._of_api_servers: Mapping[str, Loss] = {}
+        self._revisions: dict[str, int] = {}
+        self._snapshots: dict[str, tuple[Snapshot, ...]] = {}
+        self._stored_with: object = None
+
+    def expected(self) -> DataRecord | None:
+        """Return what the answer to a question that is asked now must fit; None while etcd is created or restored."""
+        state = self._store.state
+        if not state.init.initialized or running_restore(state):
+            return None
+        if self._record.etcd_cluster_id != state.init.etcd_cluster_id:
+            self._record = recorded_data(state)
+            self._of_members, self._of_api_servers, self._revisions = {}, {}, {}
+        return self._record
+
+    def _still_holds(self, expected: DataRecord) -> bool:
+        """Return False if a restore has begun or ended since this was expected."""
+        now = self.expected()
+        return now is not None and now.etcd_cluster_id == expected.etcd_cluster_id
+
+    def loss_of_member(self, host: str) -> Loss | None:
+        """Return the loss that the host's etcd member has shown, or None."""
+        if self.expected() is None:
+            return None
+        setback = self._record.setbacks.get(host)
+        return self._of_members.get(host) if setback is None else setback.loss
+
+    def loss_of(self, host: str) -> Loss | None:
+        """Return the loss that the host's API server or its etcd member has shown, or None."""
+        if self.expected() is None:
+            return None
+        return self.loss_of_member(host) or self._of_api_servers.get(host)
+
+    def saw_host(self, name: str, facts: HostFacts | None, expected: DataRecord | None) -> None:
+        """Judge the etcd member in an observation of a host that began with this expectation. No facts: it has failed."""
+        self._of_members.pop(name, None)
+        if facts is None or facts.etcd is None or expected is None or not self._still_holds(expected):
+            return
+        if facts.owner is not None and facts.owner.cluster_id != self._store.state.cluster_id:
+            return
+        setbacks = dict(self._record.setbacks)
+        setback = next_setback(facts, expected, setbacks.pop(name, None))
+        if setback is not None:
+            setbacks[name] = setback
+        self._record = replace(self._record, setbacks=setbacks)
+        mark = facts.etcd.data
+        if mark is None:
+            return
+        self._of_members[name] = loss_in(mark, expected)
+        if setback is None and mark.uid == expected.uid:
+            self._snapshots[name] = facts.snapshots[:1]
+            self._advance(name, mark.revision)
+
+    def saw_api(self, cluster: ClusterFacts, losses: Mapping[str, Loss], expected: DataRecord, *, is_proven: bool) -> None:
+        """Note which API servers have shown a loss, and the answer of another one if it `is_proven` to be the cluster's."""
+        if not self._still_holds(expected):
+            return
+        self._of_api_servers = losses
+        if is_proven and cluster.data is not None:
+            self._record = replace(self._record, uid=self._record.uid or cluster.data.uid)
+            self._advance(cluster.answered_by, cluster.data.revision)
+
+    def _advance(self, host: str, revision: int) -> None:
+        """Note that a host has the cluster's data at this revision."""
+        if not self._record.uid:
+            return
+        self._revisions[host] = revision
+        members = (name for name, entry in self._store.state.inventory.items() if "control-plane" in entry.roles)
+        reached = reached_by_most(self._revisions.get(name, 0) for name in members)
+        self._record = replace(self._record, revision=max(self._record.revision, reached))
+
+    async def save(self, cluster: ClusterFacts) -> None:
+        """Store the record if it has news. A higher revision waits for a change of Nodes or a snapshot, so that an idle cluster writes nothing."""
+        if self.expected() is None or self._store.read_only:
+            return
+        state = self._store.state
+        setbacks = {name: each for name, each in self._record.setbacks.items() if name in state.inventory}
+        record = self._record = replace(self._record, setbacks=setbacks)
+        occasion = (replace(record, revision=0), len(cluster.nodes), dict(self._snapshots))
+        if occasion == self._stored_with or record == recorded_data(state):
+            return
+        try:
+            await self._store.update(lambda stored: replace(stored, data=record))
+        except TransientError as error:  # this process knows it meanwhile, and the next observation tries again
+            log.info("recording the identity of etcd's data: %s", error)
+            return
+        self._stored_with = occasion

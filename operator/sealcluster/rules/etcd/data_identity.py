@@ -1,0 +1,69 @@
+"""Decide whether an etcd member or an API server answers from the cluster's data. See "Lost data" in docs/design/recovery.md."""
+
+from collections.abc import Iterable
+from dataclasses import replace
+
+from sealcluster.core.data_identity import DataMark, Loss
+from sealcluster.core.facts import ClusterFacts, HostFacts
+from sealcluster.core.state import DataRecord, Setback, StateRecord
+from sealcluster.core.view import ClusterView
+from sealcluster.rules.etcd.restore import RESTORE_JOB, START_JOB
+from sealcluster.rules.etcd.snapshots import SNAPSHOT_JOBS
+from sealcluster.rules.names import NEW_MEMBER_JOB
+
+
+def recorded_data(state: StateRecord) -> DataRecord:
+    """Return what is on record of the present etcd. A restore or a rebuild gives etcd another ID, and so ends the last record."""
+    etcd = state.init.etcd_cluster_id
+    return state.data if state.data.etcd_cluster_id == etcd else DataRecord(etcd)
+
+
+def loss_in(mark: DataMark, expected: DataRecord) -> Loss | None:
+    """Return the loss that an answer shows, or None. `expected` must be from before the question was asked."""
+    if expected.uid and mark.uid not in ("", expected.uid):
+        return Loss.OTHER_DATA
+    return Loss.OLDER_DATA if mark.revision < expected.revision else None
+
+
+def next_setback(facts: HostFacts, expected: DataRecord, former: Setback | None) -> Setback | None:
+    """Return the setback of this host's member after an observation, or None if its data have not gone back in time.
+
+    Older data reach any revision if they run for long enough. So a setback ends only if the member was behind when it
+    was last seen, and is not after a reboot: the right disk is back.
+    """
+    if facts.etcd is None or facts.etcd.data is None:
+        return former
+    mark = facts.etcd.data
+    loss = loss_in(mark, expected)
+    if loss is Loss.OTHER_DATA:
+        return None
+    if former is not None and (former.member_id, former.uid) != (facts.etcd.member_id, mark.uid):
+        former = None
+    is_behind_snapshot = mark.revision < _snapshot_revision(facts)
+    if loss is Loss.OLDER_DATA or is_behind_snapshot:
+        was_behind_snapshot = former is not None and former.behind_snapshot
+        return Setback(facts.etcd.member_id, mark.uid, facts.boot_id, is_behind_snapshot or was_behind_snapshot)
+    if former is None:
+        return None
+    has_caught_up_by_itself = former.boot_id in ("", facts.boot_id)
+    return replace(former, boot_id="") if has_caught_up_by_itself else None
+
+
+def _snapshot_revision(facts: HostFacts) -> int:
+    """Return the revision of the host's newest snapshot; 0 if it has none, or if we have given it other data since."""
+    taken = [step for step in SNAPSHOT_JOBS if facts.done(step)]
+    replacements = [step for step in (RESTORE_JOB, START_JOB, NEW_MEMBER_JOB) if step in facts.journal]
+    is_of_these_data = all(any(facts.after(step, replacement) for step in taken) for replacement in replacements)
+    return facts.snapshots[0].revision if facts.snapshots and is_of_these_data else 0
+
+
+def reached_by_most(revisions: Iterable[int]) -> int:
+    """Return the highest revision that most members have reached. A single damaged one may be ahead of all others."""
+    ordered = sorted(revisions, reverse=True)
+    return ordered[len(ordered) // 2] if ordered else 0
+
+
+def nodes_match(view: ClusterView, cluster: ClusterFacts) -> bool:
+    """Return True if this answer has a Node for each host of the records that has joined, or that cannot be asked."""
+    staying = (host for host in view.hosts.values() if host.entry is not None and not host.leaving)
+    return all(host.name in cluster.nodes for host in staying if host.facts is None or view.joined(host))

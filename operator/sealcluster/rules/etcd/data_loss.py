@@ -1,0 +1,52 @@
+"""Tell people that etcd has lost its data, and how to get them back."""
+
+from sealcluster.api import RESTORE_ANNOTATION
+from sealcluster.api.conditions import Reason
+from sealcluster.core.data_identity import Loss
+from sealcluster.core.host_view import HostView
+from sealcluster.core.plan import Problem
+from sealcluster.core.quorum import etcd_state
+from sealcluster.core.requests import unused_value
+from sealcluster.core.view import ClusterView
+from sealcluster.rules.commands import Offer, offer, repair_command, restore_command
+from sealcluster.rules.etcd.damage import damage_of
+from sealcluster.rules.etcd.restore import OWN_DATA, members
+from sealcluster.rules.etcd.restore_checks import remedy_for_damage
+from sealcluster.rules.names import ETCD_RESTORE
+
+
+def data_loss_problems(view: ClusterView) -> tuple[Problem, ...]:
+    """Return a problem for each host whose member runs without the cluster's data. A deletion does not need them."""
+    if view.deleting:
+        return ()
+    return tuple(_problem(view, host, host.lost_data) for host in view.without_data if host.lost_data is not None)
+
+
+def _problem(view: ClusterView, host: HostView, loss: Loss) -> Problem:
+    """Return the problem of one such host. Its remedy begins with the way that loses nothing."""
+    text = f"etcd has lost its data on {host.name}: {loss.value}"
+    mount = f"if etcd's disk is not mounted on {host.name}, mount it and reboot the host, which loses nothing"
+    second = _remedy_without_disk(view, host, loss)
+    remedy = f"{mount}; if the data are gone for good, {second}"
+    if isinstance(second, Offer):
+        remedy = offer(remedy, second.annotations, mount)
+    return Problem(Reason.ETCD_CORRUPT, text, host.name, ETCD_RESTORE, remedy, cluster=True)
+
+
+def _remedy_without_disk(view: ClusterView, host: HostView, loss: Loss) -> str:
+    """Return the remedy that goes on with the newest data that are left."""
+    etcd = etcd_state(view)
+    others_are_healthy = etcd.redundant and etcd.healthy_voters == len(etcd.voters) - 1
+    if others_are_healthy and damage_of(view, host) and not view.adopted:
+        return f"replace the member with a copy of the others: {repair_command(view, host.name)}"
+    if loss is Loss.OLDER_DATA and _has_newest_data_left(view, host):
+        request = unused_value(view.state, RESTORE_ANNOTATION, f"{host.name}/{OWN_DATA}")
+        return offer(f"go on with the older ones: {restore_command(view, request)}", {RESTORE_ANNOTATION: request}, "")
+    return remedy_for_damage(view)
+
+
+def _has_newest_data_left(view: ClusterView, host: HostView) -> bool:
+    """Return True if this member is known not to be empty, and all others have gone back in time with it."""
+    etcd = host.facts.etcd if host.facts is not None else None
+    has_objects = etcd is not None and etcd.data is not None and bool(etcd.data.uid)
+    return has_objects and all(other.lost_data is Loss.OLDER_DATA for other in members(view))
