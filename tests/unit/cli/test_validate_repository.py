@@ -233,13 +233,16 @@ def test_a_step_back_needs_consent_and_fails_if_no_rollback_reaches_that_far(com
     assert f"a: image kubernetes changes from kubernetes:v1.34.3 to kubernetes:{version}" in done.out
 
 
-def test_an_invalid_former_revision_can_be_corrected(compare):
-    done = compare([cluster(typo=1)], [cluster()])
+def test_an_invalid_former_revision_is_corrected_with_consent(compare):
+    assert compare([cluster(typo=1)], [cluster()]).code == 2
+    done = compare([cluster(typo=1)], [cluster()], "--allow-unknown")
     assert done.code == 0
     assert "warning: not compared, because --previous is invalid: spec.typo" in done.err
 
 
-@pytest.mark.parametrize("options", [("--previous", "missing.yaml"), ("--previous", "-"), ("--allow-removals",)], ids=" ".join)
+@pytest.mark.parametrize(
+    "options", [("--previous", "missing.yaml"), ("--previous", "-"), ("--allow-removals",), ("--allow-unknown",)], ids=" ".join
+)
 def test_a_comparison_that_cannot_take_place_is_refused(cli, options):
     done = cli("validate", "-f", "-", *options, stdin=yaml.safe_dump(cluster()))
     assert (done.code, done.out) == (2, "")

@@ -17,8 +17,9 @@ from sealcluster.cli.context import emit
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.manifests import check_api_server_files, warn_of_spec
 from sealcluster.cli.input.pod_network import is_built_in_root
-from sealcluster.cli.input.repository import Entry, Problem, Repository
+from sealcluster.cli.input.repository import Problem, Repository
 from sealcluster.cli.input.text_files import display_name
+from sealcluster.cli.input.unknown_effects import unknown_effects
 from sealcluster.cli.options import Format, OutputOptions, refuse_options
 from sealcluster.core.builtin import is_built_in
 from sealcluster.core.errors import TerminalError, invalid_spec
@@ -41,26 +42,33 @@ def validate(
     previous: Annotated[list[Path] | None, typer.Option(metavar="PATH", help="Former revision to compare with. Repeatable.")] = None,
     allow_removals: Annotated[bool, typer.Option("--allow-removals", help="With --previous: accept a large removal of hosts.")] = False,
     allow_rollback: Annotated[bool, typer.Option("--allow-rollback", help="With --previous: accept an older Kubernetes.")] = False,
+    allow_unknown: Annotated[bool, typer.Option("--allow-unknown", help="With --previous: accept a change of unknown effect.")] = False,
 ) -> None:
     """Check manifests, without a connection to any host or registry, and without the state directory. Other kinds are skipped.
 
-    Exits with code 2 if one is invalid, or if the change is unsafe. To check hosts and images too, use `preflight -f` or `plan -f`.
+    Exits with code 2 if one is invalid, or if the change may be unsafe. To check hosts and images too, use `preflight -f` or `plan -f`.
     """
     if not previous:
-        refuse_options("nothing is compared", {"--allow-removals": allow_removals, "--allow-rollback": allow_rollback}, "add --previous")
+        given = {"--allow-removals": allow_removals, "--allow-rollback": allow_rollback, "--allow-unknown": allow_unknown}
+        refuse_options("nothing is compared", given, "add --previous")
     for path in previous or ():
         is_available = path not in files if str(path) == "-" else path.expanduser().exists()
         if not is_available:
             raise invalid_spec(f"reading --previous: {display_name(path)} is missing, or is read by -f", "name a file or directory")
-    repository = Repository(files)
+    repository = Repository(files, follow=bool(previous))
     is_read_whole = not repository.errors and not repository.unrendered
     for path, what, command in () if previous else repository.unrendered:
         print_message(f"warning: {path} {what}, so the result is not checked", f"{command} | sealcluster validate -f -")
     repository.require_clusters(files)
     _check_clusters(repository)
     is_allowed = {"LargeRemoval": allow_removals, "Rollback": allow_rollback, "ImmutableField": False, "ImpossibleVersion": False}
-    changes = list(_compare(repository, Repository(previous), is_allowed, is_read_whole=is_read_whole)) if previous else []
-    _report(repository, changes, output.format)
+    changes, unchecked = [], [str(path) for path, _, _ in repository.unrendered]
+    if previous:
+        former = Repository(previous, follow=True)
+        unknown = list(_unknown_changes(repository, former, is_allowed=allow_unknown))
+        changes = [*_compare(repository, former, is_allowed, is_read_whole=is_read_whole), *unknown]
+        unchecked += [*(str(path) for path, _, _ in former.unrendered), *(change["file"] for change in unknown)]
+    _report(repository, changes, list(dict.fromkeys(unchecked)), output.format)
     if repository.errors:
         raise typer.Exit(repository.errors[0].code)
 
@@ -83,15 +91,14 @@ def _check_clusters(repository: Repository) -> None:
 
 
 def _compare(repository: Repository, former: Repository, is_allowed: dict[str, bool], *, is_read_whole: bool) -> Iterator[dict[str, Any]]:
-    """Yields the changes, and adds an error for each that is not allowed. Errors of `former` only warn, or no change could correct them."""
+    """Yields the changes, and adds an error for each that is not allowed."""
     for path, what, command in (*repository.unrendered, *former.unrendered):  # the comparison would miss what these files remove
         remedy = f"save the output of `{command}` for each revision, and pass these two files"
         repository.errors.append(Problem(str(path), "", "", f"{path} {what}, so the revisions cannot be compared", remedy))
-    former.print_errors("warning: not compared, because --previous is invalid: ")
-    if not former.entries:
+    if not former.entries and not former.errors:
         print_message("warning: --previous has no valid SealCluster, so every cluster counts as new")
     for name, before in former.entries.items():
-        after = repository.entries.get(name) or _namesake(before, repository, former)
+        after = repository.successor(name, former)
         if after is None and not is_read_whole:  # it may be in a file that has an error
             continue
         file = display_name((after or before).path)
@@ -102,14 +109,17 @@ def _compare(repository: Repository, former: Repository, is_allowed: dict[str, b
             yield {"cluster": name, "file": file, "type": kind, "field": field, "message": message, "refused": is_refused, **details}
 
 
-def _namesake(before: Entry, repository: Repository, former: Repository) -> Entry | None:
-    """Returns the new cluster of the same name if only one revision names a namespace. Argo CD or kubectl may supply the same one."""
-    added = (entry for name, entry in repository.entries.items() if name not in former.entries)
-    same_name = (entry for entry in added if entry.cluster.name == before.cluster.name)
-    return next((entry for entry in same_name if not (entry.cluster.metadata.namespace and before.cluster.metadata.namespace)), None)
+def _unknown_changes(repository: Repository, former: Repository, *, is_allowed: bool) -> Iterator[dict[str, Any]]:
+    """Yields the changes of unknown effect, and adds an error or prints a warning for each."""
+    for file, name, message, remedy in unknown_effects(former, repository):
+        if is_allowed:
+            print_message(f"warning: {repository.label(file, name)}{message}")
+        else:
+            repository.errors.append(Problem(file, name, "", message, f"{remedy}; to accept the change as it is, pass --allow-unknown"))
+        yield {"cluster": name, "file": file, "type": "UnknownEffect", "field": "", "message": message, "refused": not is_allowed}
 
 
-def _report(repository: Repository, changes: list[dict[str, Any]], output: Format) -> None:
+def _report(repository: Repository, changes: list[dict[str, Any]], unchecked: list[str], output: Format) -> None:
     """Prints the valid clusters and the changes, then the errors."""
     clusters = []
     for name, (path, _, cluster) in repository.entries.items():
@@ -122,7 +132,6 @@ def _report(repository: Repository, changes: list[dict[str, Any]], output: Forma
             typer.echo(f"{cluster.name if repository.is_one_manifest else name} is valid: {hosts} host{'s' if hosts != 1 else ''}")
     if output is not Format.TEXT:
         errors = [error._asdict() for error in dict.fromkeys(repository.errors)]
-        unchecked = [str(path) for path, _, _ in repository.unrendered]
         emit({"valid": not errors, "clusters": clusters, "changes": changes, "unchecked": unchecked, "errors": errors}, output)
     elif listed := [change for change in changes if change["type"] in ("HostLeaves", "VersionStep", "ClusterVanishes")]:
         typer.echo("\n".join(f"{change['cluster']}: {change['message']}" for change in listed))

@@ -12,13 +12,13 @@ from sealcluster.api import InvalidSealCluster, SealCluster, parse
 from sealcluster.api.cluster import GROUP, KIND
 from sealcluster.cli.errors import INVALID, exit_code, print_message
 from sealcluster.cli.input.manifests import Manifests, add_referenced, usable, warn_of_values, wrong_kind
-from sealcluster.cli.input.text_files import display_name, parse_documents, read
+from sealcluster.cli.input.text_files import contains, display_name, is_file, parse_documents, read
 from sealcluster.core.errors import SealError, TerminalError, invalid_spec
 from sealcluster.core.objects import field_at
 
-_KUSTOMIZATIONS = ("kustomization.yaml", "kustomization.yml", "Kustomization")
+KUSTOMIZATIONS = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 _PATCH_FIELDS = ("patches", "patchesStrategicMerge", "patchesJson6902", "replacements")
-_NAMES_THE_KIND = re.compile(rf"kind\W+{KIND}\b")
+NAMES_THE_KIND = re.compile(rf"kind\W+{KIND}\b")
 
 
 class Problem(NamedTuple):
@@ -43,24 +43,29 @@ class Entry(NamedTuple):
 class Repository:
     """The SealClusters in some files and directories. It collects errors instead of raising them, so that all are reported."""
 
-    def __init__(self, paths: Sequence[Path]) -> None:
+    def __init__(self, paths: Sequence[Path], *, follow: bool = False) -> None:
+        """With `follow`, the files that kustomizations list are read too, wherever they are."""
         self.entries: dict[str, Entry] = {}
         """The SealClusters that fit the models, by NAME or NAMESPACE/NAME."""
         self.errors: list[Problem] = []
         self.unrendered: list[tuple[Path, str, str]] = []
         """Files whose SealCluster only another tool can produce: the file, what it is, and the command that prints the SealCluster."""
-        self._texts: dict[Path, str] = {}
-        self._documents: dict[Path, list[Any]] = {}
-        self._named = {path for path in paths if str(path) == "-" or not path.expanduser().is_dir()}
-        for file in {os.path.realpath(file): file for path in paths for file in self._files(path)}.values():
-            with self.collecting(file):
-                self._read(file)
+        self.texts: dict[Path, str] = {}
+        self.documents: dict[Path, list[Any]] = {}
+        self.named = {path for path in paths if str(path) == "-" or not path.expanduser().is_dir()}
+        self.root = Path(os.path.commonpath([real((path.parent if path in self.named else path).expanduser()) for path in paths]))
+        """The folder that holds all the paths."""
+        self.found = [file for path in paths for file in self._files(path)]
+        """All files and links, also those that are no manifests."""
+        self.unparsed: set[Path] = set()
+        """The manifests that are templates, or no readable YAML."""
+        self._read_manifests(follow=follow)
         patches = self._kustomize_patches()
-        for file in self._documents:
-            if file in self._named or os.path.realpath(file) not in patches:
+        for file in self.documents:
+            if file in self.named or os.path.realpath(file) not in patches:
                 self._add_clusters(file, has_overlays=bool(patches))
         names = {*self.entries, *(error.cluster for error in self.errors if error.cluster)}
-        self.is_one_manifest = len(paths) == len(self._named) == 1 and len(names) <= 1
+        self.is_one_manifest = len(paths) == len(self.named) == 1 and len(names) <= 1
         """True if the user has named one file with one cluster, so that messages need to name neither."""
 
     @contextmanager
@@ -77,22 +82,22 @@ class Repository:
         """Returns the beginning of a message about a cluster."""
         return f"{file}: {cluster}: " if cluster and not self.is_one_manifest else ""
 
-    def print_errors(self, prefix: str = "") -> None:
+    def print_errors(self) -> None:
         """Prints each error once."""
         for file, cluster, field, message, remedy, _ in dict.fromkeys(self.errors):
-            print_message(prefix + self.label(file, cluster) + ": ".join(filter(None, (field, message))), remedy)
+            print_message(self.label(file, cluster) + ": ".join(filter(None, (field, message))), remedy)
 
     def require_clusters(self, paths: Sequence[Path]) -> None:
         """Adds an error if there is no SealCluster, and warns of values that Helm would read otherwise."""
         for path in dict.fromkeys(entry.path for entry in self.entries.values()):
-            warn_of_values(self._texts[path], path)
+            warn_of_values(self.texts[path], path)
         if not self.entries and not self.errors:
             source = ", ".join(map(display_name, paths))
             self.errors.append(Problem(source, "", "", f"reading {source}: it contains no SealClusters, expected one"))
 
     def manifests(self, entry: Entry) -> Manifests:
         """Returns the cluster with those of its Secrets and ConfigMaps that its file has unencrypted."""
-        documents, wanted = self._documents[entry.path], entry.cluster.spec.referenced_objects()
+        documents, wanted = self.documents[entry.path], entry.cluster.spec.referenced_objects()
         others = [document for document in documents if _text(document, "kind") not in ("Secret", "ConfigMap", "Namespace")]
         referenced: dict[tuple[str, str], Any] = {}
         for number, document in enumerate(documents, 1):
@@ -104,54 +109,75 @@ class Repository:
                     add_referenced(referenced, document, number, display_name(entry.path))
         return Manifests(usable(entry.cluster), referenced)
 
+    def successor(self, name: str, former: "Repository") -> Entry | None:
+        """Returns what a former cluster has become. Only one revision needs to name a namespace: Argo CD or kubectl may supply the same."""
+        before = former.entries[name].cluster
+        added = (entry for key, entry in self.entries.items() if key not in former.entries and entry.cluster.name == before.name)
+        namesakes = (entry for entry in added if not (entry.cluster.metadata.namespace and before.metadata.namespace))
+        return self.entries.get(name) or next(namesakes, None)
+
     def _files(self, path: Path) -> Iterator[Path]:
-        """Yields the file itself, or the manifests below a directory. Hidden directories such as .git are left out."""
-        if path in self._named:
+        """Yields the file itself, or the files and links below a directory. Hidden directories such as .git are left out."""
+        if path in self.named:
             yield path
             return
         closed: list[OSError] = []
         for folder, folders, names in os.walk(path.expanduser(), onerror=closed.append):
             folders[:] = sorted(name for name in folders if not name.startswith("."))
-            files = (Path(folder, name) for name in sorted(names) if name.lower().endswith((".yaml", ".yml", ".json", "kustomization")))
-            yield from filter(Path.is_file, files)
+            yield from (Path(folder, name) for name in sorted(names))
+            yield from filter(Path.is_symlink, (Path(folder, name) for name in folders))
         self.errors += [Problem(error.filename, "", "", f"reading {error.filename}: {error.strerror}") for error in closed]
 
+    def _read_manifests(self, *, follow: bool) -> None:
+        files = {real(file): file for file in self.found if file in self.named or _is_manifest(file)}
+        queue = list(files.values())
+        for file in queue:
+            with self.collecting(file):
+                self._read(file)
+            if file not in self.documents:
+                self.unparsed.add(file)
+            elif follow and file.name in KUSTOMIZATIONS:
+                listed = (manifest_at(file.parent / name) for name in listed_paths(self.documents[file]))
+                more = {real(each): each for each in listed if is_file(each) and real(each) not in files}
+                files |= more
+                queue += more.values()
+                self.found += more.values()
+
     def _read(self, path: Path) -> None:
-        text = ""
-        chart = next((up.parent for up in path.parents if up.name == "templates" and (up.parent / "Chart.yaml").is_file()), None)
+        text, chart = "", chart_of(path)
         try:
             text = read(path)
             if chart is None or "{{" not in text:
-                self._texts[path], self._documents[path] = text, parse_documents(text, path)
+                self.texts[path], self.documents[path] = text, parse_documents(text, path)
         except TerminalError:
             is_template = re.search(r"\{\{[^{}]*\.Values", text)
-            if not is_template and (path in self._named or _may_have_cluster(path)):
+            if not is_template and (path in self.named or contains(path, NAMES_THE_KIND)):
                 raise
-        if path not in self._documents and _NAMES_THE_KIND.search(text) and "kind: CustomResourceDefinition" not in text:
+        if path not in self.documents and NAMES_THE_KIND.search(text) and "kind: CustomResourceDefinition" not in text:
             self.unrendered.append((path, "is a Helm template", f"helm template {shlex.quote(str(chart or 'CHART'))}"))
 
     def _kustomize_patches(self) -> set[str]:
         """Returns the kustomizations that patch a SealCluster and the files of their patches. Adds the former to `unrendered`."""
-        texts = {os.path.realpath(path): text for path, text in self._texts.items()}
+        texts = {os.path.realpath(path): text for path, text in self.texts.items()}
         patches: set[str] = set()
-        for path in (path for path in self._documents if path.name in _KUSTOMIZATIONS):
-            lists = (document.get(name) for document in self._documents[path] if isinstance(document, dict) for name in _PATCH_FIELDS)
+        for path in (path for path in self.documents if path.name in KUSTOMIZATIONS):
+            lists = (document.get(name) for document in self.documents[path] if isinstance(document, dict) for name in _PATCH_FIELDS)
             changes = [change for entries in lists if isinstance(entries, list) for change in entries]
             files = {os.path.realpath(path.parent / (_text(change, "path") or str(change))) for change in changes}
-            if any(map(_NAMES_THE_KIND.search, (str(changes), *(texts.get(file, "") for file in files)))):
+            if any(map(NAMES_THE_KIND.search, (str(changes), *(texts.get(file, "") for file in files)))):
                 self.unrendered.append((path, "patches a SealCluster", f"kubectl kustomize {shlex.quote(str(path.parent))}"))
                 patches |= {os.path.realpath(path), *files}
         return patches
 
     def _add_clusters(self, path: Path, *, has_overlays: bool) -> None:
-        documents, is_named = self._documents[path], path in self._named
+        documents, is_named = self.documents[path], path in self.named
         clusters = [document for document in documents if _text(document, "kind") == KIND]
         for number, document in enumerate(documents, 1):
             with self.collecting(path):
                 if _is_mistake(document, beside_cluster=bool(clusters), is_named=is_named):
                     raise wrong_kind(_text(document, "kind"), number, path)
-        is_beside_kustomization = str(path) != "-" and any((path.parent / name).is_file() for name in _KUSTOMIZATIONS)
-        may_be_partial = is_beside_kustomization and (has_overlays or self._documents.keys() == {path})
+        is_beside_kustomization = str(path) != "-" and any((path.parent / name).is_file() for name in KUSTOMIZATIONS)
+        may_be_partial = is_beside_kustomization and (has_overlays or self.documents.keys() == {path})
         for place, document in enumerate(clusters):
             has_images = _text(document, "spec", "images") or _text(document, "spec", "adopt")
             if may_be_partial and not (has_images and _text(document, "spec", "hosts")):
@@ -170,9 +196,30 @@ class Repository:
                 raise invalid_spec(f"{display_name(first.path)} already has a SealCluster named {name}", remedy)
 
 
-def _may_have_cluster(path: Path) -> bool:
-    """Returns True if a file that is no readable YAML names our kind, in any encoding, or cannot be opened."""
-    return not os.access(path, os.R_OK) or bool(_NAMES_THE_KIND.search(path.read_bytes().replace(b"\0", b"").decode(errors="replace")))
+def real(path: Path) -> Path:
+    """Returns the absolute path without links. The path may be any text from a document."""
+    return path if "\0" in str(path) else Path(os.path.realpath(path))
+
+
+def chart_of(path: Path) -> Path | None:
+    """Returns the folder of the chart among whose templates a file is."""
+    return next((up.parent for up in path.parents if up.name == "templates" and (up.parent / "Chart.yaml").is_file()), None)
+
+
+def listed_paths(kustomization: list[Any]) -> list[str]:
+    """Returns the files, folders and URLs from which the documents of a kustomization take objects."""
+    fields = (field for document in kustomization if isinstance(document, dict) for field in document.items())
+    lists = (value for key, value in fields if key.lower() in ("resources", "bases", "components"))  # Kustomize ignores the case
+    return [str(name) for names in lists if isinstance(names, list) for name in names]
+
+
+def manifest_at(path: Path) -> Path:
+    """Returns the kustomization of a folder that has one, or else the path itself."""
+    return next(filter(is_file, (path / name for name in KUSTOMIZATIONS)), path)
+
+
+def _is_manifest(path: Path) -> bool:
+    return path.name.lower().endswith((".yaml", ".yml", ".json", "kustomization")) and path.is_file()
 
 
 def _is_mistake(document: Any, *, beside_cluster: bool, is_named: bool) -> bool:

@@ -1,0 +1,220 @@
+"""Finds what stands between a manifest in Git and the API server: kustomizations, objects of Flux and Argo CD, charts and links.
+
+Nothing is rendered. Every setting counts unless it is known to leave SealClusters alone, so that a new feature of a tool hides no change.
+"""
+
+import os
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cache, partial
+from pathlib import Path
+from typing import Any
+
+from sealcluster.api.cluster import GROUP, KIND
+from sealcluster.cli.input.repository import KUSTOMIZATIONS, Repository, listed_paths, manifest_at, real
+from sealcluster.cli.input.text_files import contains, digest, is_file
+from sealcluster.core.objects import field_at
+
+_HARMLESS_IN_KUSTOMIZATION = {"apiVersion", "kind", "metadata", "images", "replicas", "sortOptions", "buildMetadata"}
+_GENERATORS = {"configMapGenerator", "secretGenerator", "generatorOptions"}
+_NAMING_NO_FILE = {"namespace", "namePrefix", "nameSuffix", "labels", "commonLabels", "commonAnnotations"}
+_HARMLESS_IN_SYNC = {"interval", "retryInterval", "timeout", "wait", "dependsOn", "healthChecks", "healthCheckExprs", "images", "info"}
+_PATCHES = ("patches", "patchesStrategicMerge", "patchesJson6902")
+_REWRITING = {*_PATCHES, "replacements", "transformers", "components", "vars", "plugin"}
+_SYNC_GROUPS = {
+    "Kustomization": "kustomize.toolkit.fluxcd.io",
+    "HelmRelease": "helm.toolkit.fluxcd.io",
+    "Application": "argoproj.io",
+    "ApplicationSet": "argoproj.io",
+}
+_NAMES_A_SYNC = re.compile(r"kind\W+(Kustomization|Application|ApplicationSet)\b")
+_PLACEHOLDER = re.compile(r"\{\{.*?\}\}|\$\{.*?\}")
+
+
+@dataclass(frozen=True, eq=False)
+class Carrier:
+    """Something that decides whether a manifest is applied, or in which form. Its `name` is the same in all revisions."""
+
+    name: str
+    file: Path
+    includes: Callable[[Path], bool]
+    """Returns True for the real path of a file that it applies to."""
+    settings: Mapping[str, Any] = field(default_factory=dict)
+    """What may affect a SealCluster, with the content of the files and objects that it refers to."""
+
+    @property
+    def rewrites(self) -> bool:
+        """True if the spec that is applied may differ from the one in the file."""
+        return any(values_of(self.settings, key) for key in _REWRITING)
+
+    @property
+    def filters(self) -> bool:
+        """True if the name of a file may decide whether it is applied."""
+        return any(values_of(self.settings, key) for key in ("include", "exclude", "ignore"))
+
+
+class Delivery:
+    """The carriers of one revision. `roots` are the folders of all revisions, of which one may have its name in the repository."""
+
+    def __init__(self, repository: Repository, roots: Sequence[Path]) -> None:
+        self.repository, self._roots = repository, roots
+        self._documents = {real(path): documents for path, documents in repository.documents.items()}
+        self.objects = [(path, each) for path, documents in repository.documents.items() for each in documents if isinstance(each, dict)]
+        self._has_variables = any("${" in str(each) for _, each in self.objects if each.get("kind") == KIND)
+        self.carriers = [carrier for path in repository.found for carrier in self._carriers_in(path)]
+        self._direct_carriers = cache(lambda file: [carrier for carrier in self.carriers if carrier.includes(file)])
+
+    def place(self, path: Path) -> str:
+        """Returns the name that a file has in every revision."""
+        return os.path.relpath(real(path.parent) / path.name, self.repository.root)
+
+    def carriers_of(self, path: Path) -> list[Carrier]:
+        """Returns the carriers of a file, and those of their own files."""
+        found: list[Carrier] = []
+        files = [real(path)]
+        while files:
+            more = [carrier for carrier in self._direct_carriers(files.pop()) if carrier not in found]
+            found += more
+            files += [file for carrier in more for file in (real(carrier.file), real(carrier.file.parent) / carrier.file.name)]
+        return found
+
+    def _carriers_in(self, path: Path) -> Iterator[Carrier]:
+        place, documents = self.place(path), self._documents.get(real(path))
+        name = f"kustomization in {Path(place).parent}" if path.name in KUSTOMIZATIONS else place
+        is_in_folder = partial(_is_below, real(path.parent))
+        if path not in self.repository.named and path.is_symlink():
+            yield Carrier(f"link {place}", path, partial(_is_below, real(path)))
+        if path.name in (".sourceignore", ".helmignore") or path.name.startswith(".argocd-source"):
+            yield Carrier(name, path, is_in_folder, {"ignore": digest(path)})
+        elif path.name == "Chart.yaml":
+            yield Carrier(name, path, is_in_folder, {"chart": True})
+            switches = {each: digest(path.with_name(each)) for each in ("Chart.yaml", "values.yaml")}
+            yield Carrier(f"subcharts of {place}", path, partial(_is_below, real(path.parent) / "charts"), switches)
+        elif path in self.repository.unparsed and (path.name in KUSTOMIZATIONS or contains(path, _NAMES_A_SYNC)):
+            yield Carrier(name, path, lambda _: True, {"text that is not readable as YAML": digest(path)})
+        elif path.name in KUSTOMIZATIONS:
+            listed = {real(manifest_at(path.parent / each)) for each in listed_paths(documents or [])}
+            yield Carrier(name, path, listed.__contains__, self._kustomization(path, ()))
+        yield from (self._sync(path, document) for document in documents or () if _is_sync(document))
+
+    def _kustomization(self, path: Path, parents: tuple[Path, ...]) -> dict[str, Any]:
+        """Returns the settings of a kustomization or component. `parents` are those that lead to it."""
+        documents, folder = self._documents.get(real(path), []), path.parent
+        fields = {key: value for document in documents if isinstance(document, dict) for key, value in document.items()}
+        settings = _without(fields, {*_HARMLESS_IN_KUSTOMIZATION, *_GENERATORS, "resources", "bases", "components"})
+        settings = self._without_other_patches(settings, folder)
+        settings |= {key: self._with_inputs(value, folder) for key, value in settings.items() if key not in _NAMING_NO_FILE}
+        unread = [name for name in listed_paths(documents) if not is_file(manifest_at(folder / name))]
+        components = [manifest_at(folder / str(name)) for name in _as_list(fields.get("components"))]
+        inner = [self._kustomization(each, (*parents, real(path))) for each in components if real(each) not in parents]
+        remote = [name for name in unread if name in _as_list(fields.get("components"))]
+        return _without({**settings, "remote or missing resources": sorted(unread), "components": [*filter(None, inner), *remote]}, set())
+
+    def _sync(self, path: Path, document: dict[str, Any]) -> Carrier:
+        """Returns the carrier for an object of Flux or Argo CD."""
+        settings = self._without_other_patches(_without(document["spec"], _HARMLESS_IN_SYNC), path.parent)
+        substitutions = settings.pop("postBuild", None)
+        if substitutions and self._has_variables:
+            settings["vars"] = substitutions
+        folders = _synced_folders(document)
+        components = [f"{folder}/{name}" for folder in folders for names in values_of(settings, "components") for name in _as_list(names)]
+        settings["what it refers to"] = [self._referenced(settings), self._with_inputs(components, self.repository.root)]
+
+        def includes(file: Path) -> bool:
+            parents = [parent for root in self._roots for parent in (root / os.path.relpath(file, self.repository.root)).parents]
+            return any(folder == "." or any(parent.match(folder) for parent in parents) for folder in folders)
+
+        name = f"{document['kind']} {field_at(document, 'metadata', 'namespace')}/{field_at(document, 'metadata', 'name')}"
+        return Carrier(f"{name} in {Path(self.place(path)).parent}", path, includes, settings)
+
+    def _without_other_patches(self, settings: dict[str, Any], folder: Path) -> dict[str, Any]:
+        patches = {key: [each for each in _as_list(settings.get(key)) if self._may_patch(each, folder)] for key in _PATCHES}
+        replacements = [each for each in _as_list(settings.get("replacements")) if any(map(_may_select, values_of(each, "select") or [{}]))]
+        return _without({**settings, **patches, "replacements": replacements}, set())
+
+    def _may_patch(self, patch: Any, folder: Path) -> bool:
+        """Returns False if a patch is certainly for other kinds. One without a target names its kind itself."""
+        if target := field_at(patch, "target"):
+            return _may_select(target)
+        text = str(field_at(patch, "path") or field_at(patch, "patch") or patch)
+        kinds = re.findall(r"\bkind[\"']?:\W*(\w+)", str(self._documents.get(real(folder / text), text)))
+        return not kinds or any(_may_select({"kind": kind}) for kind in kinds)
+
+    def _with_inputs(self, value: Any, folder: Path) -> list[Any]:
+        """Returns a setting with the digests of the files that it names, also by way of other files, and with the objects that it names."""
+        files: dict[Path, str] = {}
+        values = [(value, folder)]
+        for each, beside in values:  # the list grows with each file that is found
+            named = [manifest_at(beside / text) for text in nested(each) if isinstance(text, str) and text.strip("./")]
+            for file in (real(file) for file in named if is_file(file) and real(file) not in files):
+                files[file] = digest(file)
+                values.append((self._documents.get(file), file.parent))
+        return [value, list(files.values()), self._referenced([each for each, _ in values])]
+
+    def _referenced(self, value: Any) -> list[Any]:
+        """Returns the content of the objects from which settings take values or files."""
+        lists = [found for key in ("source", "sourceRef", "substituteFrom", "objref") for found in values_of(value, key)]
+        wanted = [(field_at(each, "kind"), field_at(each, "name")) for found in lists for each in _as_list(found)]
+        objects = [each for kind, name in wanted if kind for _, each in self.named_objects(kind, name)]
+        return [_without(each["spec"], _HARMLESS_IN_SYNC) if isinstance(each.get("spec"), dict) else each for each in objects]
+
+    def named_objects(self, kind: str, name: str) -> list[tuple[Path, dict[str, Any]]]:
+        """Returns the objects of this kind and name, each with its file."""
+        return [(path, each) for path, each in self.objects if each.get("kind") == kind and field_at(each, "metadata", "name") == name]
+
+
+def nested(value: Any) -> Iterator[Any]:
+    """Yields a value and everything in it."""
+    yield value
+    if isinstance(value, dict | list):
+        for inner in value.values() if isinstance(value, dict) else value:
+            yield from nested(inner)
+
+
+def values_of(value: Any, key: str) -> list[Any]:
+    """Returns the values of this key at any depth, except for empty ones."""
+    return [each[key] for each in nested(value) if isinstance(each, dict) and each.get(key)]
+
+
+def _is_sync(document: Any) -> bool:
+    group = str(field_at(document, "apiVersion")).partition("/")[0]
+    return _SYNC_GROUPS.get(str(field_at(document, "kind"))) == group and isinstance(document.get("spec"), dict)
+
+
+def _synced_folders(document: dict[str, Any]) -> list[str]:
+    """Returns patterns for the folders that an object of Flux or Argo CD applies. The files do not tell of which repository."""
+    spec = document["spec"]
+    if document["kind"] == "Kustomization":
+        paths = [spec.get("path") or ("." if "sourceRef" in spec else None)]  # without either, it is only a patch
+    elif document["kind"] == "HelmRelease":
+        paths = [field_at(spec, "chart", "spec", "chart")]
+    else:
+        paths = [field_at(source, "path") for key in ("source", "sources") for found in values_of(spec, key) for source in _as_list(found)]
+    patterns = [_PLACEHOLDER.sub("*", str(path)) for path in paths if path]
+    if patterns == ["*"]:  # a generator of the ApplicationSet supplies the whole path
+        patterns = [_PLACEHOLDER.sub("*", str(path)) for path in values_of(values_of(spec, "directories"), "path")] or patterns
+    return [os.path.normpath(pattern.strip("/")) for pattern in patterns]
+
+
+def _may_select(selector: Any) -> bool:
+    """Returns False if a selector of Kustomize certainly matches no SealCluster and nothing that applies or holds one."""
+    kind, group = (str(field_at(selector, name) or "") for name in ("kind", "group"))
+    ours = {KIND, "Namespace", "GitRepository", "Kustomization", "Application", "ApplicationSet"}
+    # Both are regular expressions. Only plain names and their alternatives are understood.
+    is_other_kind = re.fullmatch(r"\(?[\w|]+\)?", kind) and ours.isdisjoint(kind.strip("()").split("|"))
+    is_other_group = not kind and re.fullmatch(r"[\w.]+", group) and group not in (GROUP, *_SYNC_GROUPS.values())
+    return not (is_other_kind or is_other_group)
+
+
+def _is_below(folder: Path, file: Path) -> bool:
+    return file.is_relative_to(folder)
+
+
+def _as_list(value: Any) -> list[Any]:
+    return value if isinstance(value, list) else [*filter(None, [value])]
+
+
+def _without(fields: Mapping[str, Any], keys: set[str]) -> dict[str, Any]:
+    """Returns the fields that are not empty and have none of these keys."""
+    return {key: value for key, value in fields.items() if value and key not in keys}
