@@ -1,7 +1,7 @@
 """A strict API server in memory. It implements `kube.transport.Transport`, so the real `KubeClient` runs on it unchanged.
 
 It implements the status subresource, generation, resourceVersion conflicts, ownership of server-side apply, finalizers, defaults, pruning and
-validation by the CRD's schema, pagination, and watches that expire. Its time is the event loop's, so it works in virtual time.
+validation by the CRD's schema, dry runs, pagination, and watches that expire. Its time is the event loop's, so it works in virtual time.
 """
 
 from __future__ import annotations
@@ -9,7 +9,9 @@ from __future__ import annotations
 import asyncio
 import base64
 import json
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
+from contextlib import contextmanager, nullcontext
+from copy import deepcopy
 from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qsl, urlsplit
@@ -84,7 +86,9 @@ class FakeKube:
         self.store.now = self._clock.now()
         try:
             self._inject_faults(method, parts.path)
-            answer = self._serve(method, parts.path, dict(parse_qsl(parts.query)), content_type, json.loads(json.dumps(body)))
+            query = dict(parse_qsl(parts.query))
+            with self._dry_run() if "dryRun" in query else nullcontext():
+                answer = self._serve(method, parts.path, query, content_type, json.loads(json.dumps(body)))
         except StatusError as error:
             headers = {"Retry-After": str(error.retry_after)} if error.retry_after else {}
             return Answer(error.code, json.dumps(error.status()).encode(), headers)
@@ -99,6 +103,16 @@ class FakeKube:
     def watch(self, plural: str, namespace: str | None = None, since: int = 0) -> AsyncIterator[tuple[str, Object]]:
         """Yield ADDED, MODIFIED and DELETED events after a resource version. Raises `StatusError` 410 if that version is too old."""
         return self.store.watch(plural, namespace, since)
+
+    @contextmanager
+    def _dry_run(self) -> Iterator[None]:
+        """Let the block write to a copy of the store, which nobody watches."""
+        real = self.store
+        self.store = Store(real.kinds, dict(real.objects), deepcopy(real.owners), real.version, now=real.now)
+        try:
+            yield
+        finally:
+            self.store = real
 
     def _inject_faults(self, method: str, path: str) -> None:
         plural = self._parse_path(path)[0].plural

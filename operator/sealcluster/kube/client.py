@@ -121,13 +121,14 @@ class KubeClient:
         namespace: str | None = None,
         *,
         subresource: str | None = None,
+        dry_run: bool = False,
     ) -> Object:
         """Patch an object: with a merge patch (a mapping) or a JSON patch (a sequence).
 
         Raises Conflict also if a `test` of a JSON patch fails.
         """
         kind = MERGE_PATCH if isinstance(patch, Mapping) else JSON_PATCH
-        query = {"fieldManager": FIELD_MANAGER}
+        query = {"fieldManager": FIELD_MANAGER} | ({"dryRun": "All"} if dry_run else {})
         try:
             return await self._call("PATCH", resource, namespace, name, subresource=subresource, body=patch, content_type=kind, query=query)
         except Refused as error:

@@ -10,12 +10,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from sealcluster.api import parse
 from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.ports import PKI
 from sealcluster.core.sides import Texts
 from sealcluster.core.state import StateRecord
 from sealcluster.kube import secret_data
 from sealcluster.kube.client import KubeClient
+from sealcluster.kube.dropped_fields import refuse_dropped_fields
 from sealcluster.kube.management import KubeManagement
 from sealcluster.kube.pki_store import ENCRYPTION, REQUIRED, suffixes
 from sealcluster.kube.resources import CONFIGMAPS, SEALCLUSTERS, SECRETS, Resource
@@ -62,7 +64,7 @@ class Handover:
     async def look(self, parcel: Parcel) -> tuple[Piece, ...]:
         """The planned changes in order; changes nothing. All are `keep` if the pivot was completed before.
 
-        Raises TerminalError if there are records of another cluster, or newer records of this one.
+        Raises TerminalError if there are records of another cluster, or newer records of this one, or if the CRD lacks a field of the spec.
         """
         await self._client.first(SEALCLUSTERS, self._namespace)  # raises NotFound if the CRD is not installed
         present = await self._client.find(SEALCLUSTERS, self._name, self._namespace)
@@ -87,6 +89,9 @@ class Handover:
         pieces.append(Piece(todo, "Secret", f"{self._name}-state", "the state record"))
         hosts = len(parcel.document["spec"]["hosts"])
         pieces.append(Piece(KEEP if done else CREATE, "SealCluster", self._name, f"{hosts} host{'s' if hosts != 1 else ''}"))
+        if not done:
+            answer = await self._create_cluster(parcel, dry_run=True)
+            refuse_dropped_fields(parse(parcel.document).spec, answer, f"{self._doing} {self._name}")
         return tuple(pieces)
 
     async def write(self, parcel: Parcel) -> tuple[Piece, ...]:
@@ -104,9 +109,12 @@ class Handover:
             _, version = await self._management.load_state()
             await self._management.save_state(parcel.state, version)
         if ("SealCluster", self._name) in todo:
-            metadata = {**parcel.document["metadata"], "namespace": self._namespace}
-            await self._client.create(SEALCLUSTERS, {**parcel.document, "metadata": metadata}, self._namespace)
+            await self._create_cluster(parcel, dry_run=False)
         return pieces
+
+    async def _create_cluster(self, parcel: Parcel, *, dry_run: bool) -> dict[str, Any]:
+        metadata = {**parcel.document["metadata"], "namespace": self._namespace}
+        return await self._client.create(SEALCLUSTERS, {**parcel.document, "metadata": metadata}, self._namespace, dry_run=dry_run)
 
     async def check_texts(self, texts: Texts) -> None:
         """Raise TerminalError if one of these Secrets and ConfigMaps exists with another content."""

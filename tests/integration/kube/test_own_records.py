@@ -5,11 +5,12 @@ from dataclasses import replace
 import pytest
 
 from contract_management import AUTHORITIES, RECORD
-from sealcluster.api import API_VERSION, FINALIZER, KIND, TAKEN_BACK_ANNOTATION, parse
-from sealcluster.core.errors import TransientError
+from sealcluster.api import API_VERSION, FINALIZER, KIND, TAKEN_BACK_ANNOTATION, SealClusterSpec, parse
+from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.paths import OPERATOR_NAMESPACE
 from sealcluster.core.sides import Side
 from sealcluster.kube.client import KubeClient
+from sealcluster.kube.dropped_fields import refuse_dropped_fields
 from sealcluster.kube.own_records import OwnRecords
 from sealcluster.kube.pivot import Handover, Parcel, put_text
 from sealcluster.kube.resources import DEPLOYMENTS, NAMESPACES, SEALCLUSTERS, SECRETS
@@ -112,3 +113,19 @@ async def test_a_namespace_that_waits_for_the_records_goes_once_they_are_read(cl
         f"note: the namespace {OPERATOR_NAMESPACE} was deleted, so the operator is installed again"
     ]
     assert await client.find(NAMESPACES, OPERATOR_NAMESPACE) is None
+
+
+async def test_a_dry_run_shows_what_the_crd_drops_and_changes_nothing(client):
+    class LaterSpec(SealClusterSpec):
+        chosen: bool = False
+        left_alone: bool = True
+
+    add_on = {"name": "web", "ref": "registry.example/web:v1", "values": {"a": None, "b": {}, "c": [None, ""]}}
+    spec = LaterSpec.model_validate(SPEC | {"chosen": True, "images": [*SPEC["images"], add_on], "hostRepair": {}})
+    before = await client.get(SEALCLUSTERS, "demo", OPERATOR_NAMESPACE)
+    patch = [{"op": "replace", "path": "/spec", "value": spec.dump()}]
+    answer = await client.patch(SEALCLUSTERS, "demo", patch, OPERATOR_NAMESPACE, dry_run=True)
+    with pytest.raises(TerminalError) as refusal:
+        refuse_dropped_fields(spec, answer, "changing demo")
+    assert refusal.value.message.endswith("would drop spec.chosen")
+    assert await client.get(SEALCLUSTERS, "demo", OPERATOR_NAMESPACE) == before

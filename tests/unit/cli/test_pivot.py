@@ -215,8 +215,9 @@ def test_pivot_resumes_after_any_outage(made):
     assert_only_the_timer_went(made, starts)
 
 
-def test_a_refused_object_cancels_the_handover(made):
-    made.environment.kube.forbidden = {("POST", "sealclusters")}
+@pytest.mark.parametrize("plural", ["sealclusters", "secrets"])
+def test_a_refused_object_cancels_the_handover(made, plural):
+    made.environment.kube.forbidden = {("POST", plural)}
     refused = made(*PIVOT)
     assert refused.code == 3
     assert "forbidden" in refused.err

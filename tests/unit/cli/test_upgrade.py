@@ -19,6 +19,7 @@ from simulator.model.images import CNI, HELLO, NEWER, ROOTFS
 from .own_cluster import OwnCluster
 from .test_image import upstream  # noqa: F401 - pytest finds the fixture here
 from .test_managers import MANAGERS, Managed
+from .test_pivot import is_ready, operate
 
 pytestmark = pytest.mark.scenarios
 
@@ -390,3 +391,16 @@ def test_an_add_on_that_holds_back_the_minor_version_is_named(cli, mirror):
     assert (found["nextMinor"], found["heldBackBy"]) == ("v1.36", [newest_release("cilium")])
     done = cli("upgrade", "-f", str(file), "--to", "v1.37")
     assert (done.code, "v1.37 is not supported by cilium:" in done.err, file.read_text()) == (3, True, before)
+
+
+def test_an_upgrade_is_refused_if_an_older_crd_drops_its_recipe(cli, mirror):
+    cli.environment.images.recipe = RECIPE - 1
+    create(cli)
+    store = cli.environment.kube.store
+    del store.kinds["sealclusters"].schema["properties"]["spec"]["properties"]["images"]["items"]["properties"]["recipe"]
+    assert cli("pivot", "default", "-n", "clusters").code == 0
+    operate(cli, is_ready)
+    cli.environment.images.recipe, version = RECIPE, store.version
+    mirror.add_kubernetes("v1.34.3")
+    done = cli("upgrade", "default", "-n", "clusters", "--yes")
+    assert (done.code, "would drop spec.images[0].recipe" in done.err, store.version) == (2, True, version), done.err

@@ -29,6 +29,7 @@ from sealcluster.core.errors import TerminalError, TransientError, invalid_spec
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.presence import Presence, unknown
 from sealcluster.kube.client import KubeClient
+from sealcluster.kube.dropped_fields import refuse_dropped_fields
 from sealcluster.kube.errors import Conflict, Refused
 from sealcluster.kube.management import KubeManagement
 from sealcluster.kube.presence import PresenceReader
@@ -229,8 +230,14 @@ class OutsideOperator(Manager):
         for place, (old, new) in enumerate(zip(self.body["spec"]["images"], request.cluster.spec.images, strict=True)):
             changed = {name: value for name, value in (("ref", new.ref), ("recipe", new.recipe)) if value != old.get(name)}
             patch += [{"op": "add", "path": f"/spec/images/{place}/{name}", "value": value} for name, value in changed.items()]
+
+        async def write(link: _Link) -> None:
+            answer = await link.client.patch(SEALCLUSTERS, self.name, patch, self._namespace, dry_run=True)
+            refuse_dropped_fields(request.cluster.spec, answer, f"upgrading {self.name}")
+            await link.client.patch(SEALCLUSTERS, self.name, patch, self._namespace)
+
         try:
-            self._with_link(lambda link: link.client.patch(SEALCLUSTERS, self.name, patch, self._namespace))
+            self._with_link(write)
         except Conflict:
             raise TransientError(f"changing {self.name}: somebody else has just changed it", remedy="run the same command again") from None
         self.request(Wish("upgrade", retry_annotation(self.context), "upgrade {}"), wait)

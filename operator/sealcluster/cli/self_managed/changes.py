@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import Any
 
-from sealcluster.api import SUPPLIED_IMAGES_ANNOTATION, InvalidSealCluster, parse
+from sealcluster.api import SUPPLIED_IMAGES_ANNOTATION, InvalidSealCluster, SealCluster, parse
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.own_operator import needs_supply
@@ -12,7 +13,7 @@ from sealcluster.cli.input.request import Request
 from sealcluster.cli.management_plane.pivot import for_operator, texts_for_operator
 from sealcluster.cli.managers.operator import retry_annotation, with_lost
 from sealcluster.cli.options import WaitOptions
-from sealcluster.cli.self_managed.access import own_cluster
+from sealcluster.cli.self_managed.access import OwnCluster, own_cluster
 from sealcluster.cli.session import desired_of, holder_identity
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TransientError
@@ -20,6 +21,8 @@ from sealcluster.core.kept_images import Supplied, supplied_text
 from sealcluster.core.paths import OPERATOR_NAMESPACE
 from sealcluster.core.plan import Problem
 from sealcluster.engine import Engine
+from sealcluster.kube.client import KubeClient
+from sealcluster.kube.dropped_fields import refuse_dropped_fields
 from sealcluster.kube.errors import Conflict
 from sealcluster.kube.own_records import metadata_patch
 from sealcluster.kube.pivot import put_text, resource_of
@@ -43,14 +46,8 @@ def change(context: Context, records: Records, request: Request, wait: WaitOptio
         async with own_cluster(context, records) as own:
             client = await own.connect()
             body = await own.read(client)
-            if own.cluster.spec != parse(for_operator(before)).spec:
-                raise _changed_meanwhile(own.name)
-            in_force = parse({**for_operator(before), "spec": own.state.accepted}).spec
-            if problems := list(refused_inside(own.name, in_force, wanted.spec, own.state)):
-                raise InvalidSealCluster(problems)
             patch = metadata_patch(body, with_lost(annotations | asked, body, wait), labels)
-            if parse(for_operator(wanted)).spec != own.cluster.spec:  # the same spec with its defaults written out would count as a change
-                patch.append({"op": "replace", "path": "/spec", "value": for_operator(wanted)["spec"]})
+            patch += await _checked_spec_patch(own, client, before, wanted)
             for (kind, name), (data, given) in texts_for_operator(records, wanted, request.referenced).items():
                 if given or await client.find(resource_of(kind), name, OPERATOR_NAMESPACE) is None:
                     await put_text(client, OPERATOR_NAMESPACE, kind, name, data)
@@ -66,11 +63,30 @@ def change(context: Context, records: Records, request: Request, wait: WaitOptio
     return asked
 
 
+async def _checked_spec_patch(own: OwnCluster, client: KubeClient, before: SealCluster, wanted: SealCluster) -> list[dict[str, Any]]:
+    """Returns the JSON patch for the spec that `own` has just read. Raises an error if the operator or its CRD cannot take it."""
+    if own.cluster.spec != parse(for_operator(before)).spec:
+        raise _changed_meanwhile(own.name)
+    in_force = parse({**for_operator(before), "spec": own.state.accepted}).spec
+    if problems := list(refused_inside(own.name, in_force, wanted.spec, own.state)):
+        raise InvalidSealCluster(problems)
+    if parse(for_operator(wanted)).spec == own.cluster.spec:  # the same spec with its defaults written out would count as a change
+        return []
+    patch = [{"op": "replace", "path": "/spec", "value": for_operator(wanted)["spec"]}]
+    answer = await client.patch(SEALCLUSTERS, own.name, patch, OPERATOR_NAMESPACE, dry_run=True)
+    refuse_dropped_fields(wanted.spec, answer, f"changing {own.name}", f"sealcluster run --name {own.name} --self-managed")
+    return patch
+
+
 def _supply(context: Context, records: Records, request: Request) -> str:
     """Puts the images of the request on the cluster's hosts, and returns the annotation with which the operator finds them."""
     management = ReadOnlyManagement(records.management, request.referenced)
 
     async def work() -> tuple[list[Supplied], list[Problem]]:
+        async with own_cluster(context, records) as own:  # a request that will be refused must put nothing on the hosts
+            client = await own.connect()
+            await own.read(client)
+            await _checked_spec_patch(own, client, records.require_applied(), request.cluster)
         async with context.environment.connect(context.common.root, records.settings()) as connections:
             ports = connections.ports(management)
             return await Engine(desired_of(request.cluster), ports, holder=holder_identity(), listener=lambda _report: None).supply()
