@@ -20,9 +20,9 @@ import workspace
 import yaml
 from rich.console import Console
 
-from sealab import paths, plane
+from sealab import debian, paths, plane, requirements
 from sealab.clusterimage import build
-from sealab.command import MARK
+from sealab.command import MARK, progress
 from sealab.errors import LabError
 from sealab.machines import Lab, MachineSpec, lab_names, take_down
 from sealab.registry import Registry, serve
@@ -52,6 +52,9 @@ def up(*, single: bool, upstream: bool = False, observer: Observer | None = None
     observer = observer or Observer()
     example = yaml.safe_load((workspace.ROOT / "examples" / ("single.yaml" if single else "ha.yaml")).read_text())
     source = sources.Upstream(ARCHIVES / "upstream") if upstream else sources.Compiled()
+    # What can fail on this machine must fail before the long builds.
+    requirements.require_everything(progress)
+    debian.require_tools()
     clear()
     workspace.forget_former_mirror()
     HOME.mkdir(parents=True)
@@ -219,6 +222,9 @@ def main() -> int:
     parser.add_argument("--single", action="store_true")
     parser.add_argument("--upstream", action="store_true", help="download upstream's programs instead of compiling them")
     options = parser.parse_args()
+    if os.geteuid() != 0:
+        print("demo: it needs root; run the same command with sudo", file=sys.stderr)
+        return 1
     try:
         if options.what == "up":
             up(single=options.single, upstream=options.upstream)

@@ -4,6 +4,7 @@ import contextlib
 import os
 import platform
 import shutil
+import time
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
@@ -29,6 +30,9 @@ TOOLS = {
 
 APT_UPDATE = ("apt-get", "-qq", "--no-list-cleanup", "update")
 """Updates the lists of packages. Those of other architectures stay: another process may be building the operator's image from them."""
+
+APT_WAIT_SECONDS = 1200
+"""How long another process may hold apt's locks. A fresh machine often installs its updates just after the boot."""
 
 NEEDED_BYTES = 4 << 30
 """Free disk space for the image and a few machines. The machines' disks are sparse and grow with use."""
@@ -82,10 +86,25 @@ def install(packages: list[str], report: Report) -> None:
     if shutil.which("apt-get") is None:
         raise LabError(f"starting machines: {names} missing and there is no apt-get; install them and try again")
     report(f"installing on this host: {names}")
-    quiet = {"DEBIAN_FRONTEND": "noninteractive"}
-    with paths.locked(paths.APT), _services_blocked():
-        run(*APT_UPDATE, timeout=600, env=quiet)
-        run("apt-get", "-qq", "install", "--no-install-recommends", "-y", *packages, timeout=1200, env=quiet)
+    run_apt(APT_UPDATE, report)
+    run_apt(("apt-get", "-qq", "install", "--no-install-recommends", "-y", *packages), report)
+
+
+def run_apt(command: tuple[str, ...], report: Report) -> None:
+    """Runs apt as soon as no other process holds its locks. apt's own option for that does not cover the lock of its lists."""
+    deadline = time.monotonic() + APT_WAIT_SECONDS
+    while True:
+        try:
+            with paths.locked(paths.APT), _services_blocked():
+                run(*command, timeout=1200, env={"DEBIAN_FRONTEND": "noninteractive", "LC_ALL": "C"})
+            return
+        except LabError as error:
+            if "Could not get lock" not in str(error):
+                raise
+            if time.monotonic() >= deadline:
+                raise LabError(f"{error}; try again when that process has ended") from error
+        report("waiting for apt, which another process uses")
+        time.sleep(10)
 
 
 def find_or_install(tool: str, package: str, service: str, report: Report) -> str:

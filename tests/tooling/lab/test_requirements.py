@@ -2,6 +2,7 @@
 
 import shutil
 import subprocess
+from types import SimpleNamespace
 
 import pytest
 
@@ -15,6 +16,9 @@ def asked(monkeypatch, tmp_path):
     seen = []
     policy = tmp_path / "policy-rc.d"
     monkeypatch.setattr(requirements, "POLICY", policy)
+    monkeypatch.setattr(requirements.paths, "APT", tmp_path / "apt.lock")
+    (tmp_path / "apt-get").touch(mode=0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
 
     def run(*command, **_):
         told = subprocess.run([policy], check=False).returncode if policy.exists() else None
@@ -59,3 +63,37 @@ def test_a_server_that_is_there_is_used_as_it_is(asked):
 def test_a_package_without_its_program_is_told(asked):
     with pytest.raises(LabError, match="does not contain it"):
         requirements.find_or_install("no-such-server", "openssh-server", "ssh", print)
+
+
+@pytest.fixture
+def locked(asked, monkeypatch):
+    """Provides a list of apt's commands. Each finds apt locked as often as it is listed."""
+    refusals, run = [], requirements.run
+
+    def busy(*command, **options):
+        if refusals and refusals[0] in command:
+            refusals.pop(0)
+            raise LabError("exit code 100: E: Could not get lock /var/lib/dpkg/lock-frontend. It is held by process 7 (apt-get)")
+        run(*command, **options)
+
+    monkeypatch.setattr(requirements, "run", busy)
+    return refusals
+
+
+@pytest.mark.parametrize("command", ["update", "install"])
+def test_it_waits_for_another_apt_and_lets_that_start_its_services(asked, locked, monkeypatch, command):
+    blocked, said = [], []
+    clock = SimpleNamespace(monotonic=lambda: 0, sleep=lambda _: blocked.append(requirements.POLICY.exists()))
+    monkeypatch.setattr(requirements, "time", clock)
+    locked += [command, command]
+    requirements.install(["runc"], said.append)
+    assert asked[-1][0].endswith(" runc")
+    assert blocked == [False, False]
+    assert "waiting for apt" in said[-1]
+
+
+def test_a_lock_that_stays_is_named_with_its_holder(locked, monkeypatch):
+    monkeypatch.setattr(requirements, "APT_WAIT_SECONDS", 0)
+    locked.append("install")
+    with pytest.raises(LabError, match=r"process 7 .*try again"):
+        requirements.install(["runc"], print)
