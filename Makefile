@@ -1,6 +1,7 @@
-# Two commands do all their set-up themselves on a fresh Debian machine (as root, from package registries alone):
-#   make demo   bare lab machines become a highly available cluster (SINGLE=1: one machine)
-#   make test   unit, simulation, integration and the core of the end-to-end tests
+# These commands do all their set-up themselves, from package registries alone:
+#   make test         unit tests, simulations and the host scripts; needs only Python 3.11
+#   make demo         bare lab machines become a highly available cluster (SINGLE=1: one machine); as root on Debian
+#   make test-merge   all that gates a merge, with real clusters; as root on Debian
 
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
@@ -77,24 +78,44 @@ fuzz: $(STAMP) ## other examples for every property on every run: make fuzz FUZZ
 audit: $(STAMP) ## known vulnerabilities of pinned dependencies; gates nothing, its data change from outside: make audit AUDIT=--help
 	$(BIN)/python hack/audit.py $(AUDIT)
 
-# The commit chooses which fifth of each sweep over crash points or seeds runs. PART=3 repeats a run, and PART=all runs whole sweeps.
-PART ?= $(shell commit=$$(git rev-parse --short=7 HEAD 2>/dev/null || echo 0); echo $$((16#$$commit % 5)))
+# The commit chooses which fifth of the sweeps and of the slow tests runs (tests/sampling.py). PART=3 repeats a run, and PART=all runs all.
+PART ?= $(shell commit=$$(git rev-parse --short=7 HEAD 2>/dev/null || echo 0); echo $$((16#$$commit % 25)))
 PART_OPTION = $(if $(filter all,$(PART)),,--part $(PART))
-TEST := $(BIN)/pytest -q --durations=15 --durations-min=5
+# The lab's own tests take turns only if git shows that the lab is as in BASE: where the branch left main, or else the commit before.
+BASE ?= $(shell git merge-base HEAD^ origin/main 2>/dev/null || echo HEAD^)
+LAB_PART_OPTION = $(shell git diff --quiet '$(BASE)' -- hack/lab tests/integration/lab >/dev/null 2>&1 && echo $(PART_OPTION))
+# With REST=1, a target leaves out what make test runs, and a missing prerequisite is a failure.
+TEST := $(BIN)/pytest -q --durations=15 --durations-min=5 $(if $(REST),--run rest --require-needs)
 TEST_MODELS = $(TEST) -n $(JOBS) --dist worksteal $(PART_OPTION)
+TIMED = trap 'echo "make $@ took $$((SECONDS / 60)) min $$((SECONDS % 60)) s"' EXIT
 
-test: $(STAMP) ## all that must pass before a merge: check-code, test-unit, test-sim, test-integration and test-e2e-core
-	@trap 'echo "make test took $$((SECONDS / 60)) min $$((SECONDS % 60)) s"' EXIT; \
-	$(MAKE) --no-print-directory -j 2 labelled-check-code labelled-test-unit; \
-	$(MAKE) --no-print-directory -j 2 --keep-going labelled-test-sim test-programs
+# Each process takes some hundred MiB, and a container may see many more cores than it may use.
+TEST_JOBS ?= 3
+test: $(STAMP) ## unit tests, simulations of every feature, and the host scripts over SSH; needs no root and compiles nothing
+	@$(TIMED); $(BIN)/pytest -q -n $(TEST_JOBS) --dist worksteal --run sample $(PART_OPTION)
 
-test-full: ## make test with every crash point and seed of its sweeps
-	@$(MAKE) --no-print-directory test PART=all
+# .ci/run names a command here that runs make test as another user.
+AS_USER ?=
+test-merge: check-machine $(STAMP) ## all that must pass before a merge, as root: check-code, test, and the rest of the four targets below
+	@$(TIMED); \
+	$(MAKE) --no-print-directory -j 2 labelled-check-code first-tier; \
+	$(MAKE) --no-print-directory -j 2 --keep-going test-models test-programs REST=1
+
+test-full: ## make test-merge with every slow test, crash point and seed
+	@$(MAKE) --no-print-directory test-merge PART=all
+
+first-tier:
+	@$(AS_USER) $(MAKE) --no-print-directory test PART=$(PART) 2>&1 | sed -u 's/^/test: /'
 
 # Two targets run at a time, so each line says whose it is. Tests of real programs often wait.
 # Simulations have a clock of their own, so they can take the processor time that is left.
+NICE_test-unit := nice -n 5
+NICE_test-sim := nice -n 19
 labelled-%:
-	@$(if $(filter test-sim,$*),nice -n 19) $(MAKE) --no-print-directory $* 2>&1 | sed -u 's/^/$*: /'
+	@$(NICE_$*) $(MAKE) --no-print-directory $* 2>&1 | sed -u 's/^/$*: /'
+
+test-models:
+	@failed=0; for target in test-unit test-sim; do $(MAKE) --no-print-directory labelled-$$target || failed=1; done; exit $$failed
 
 test-programs:
 	@failed=0; for target in test-integration test-e2e-core; do $(MAKE) --no-print-directory labelled-$$target || failed=1; done; exit $$failed
@@ -108,7 +129,7 @@ test-sim: $(STAMP) ## the engine on simulated machines
 test-integration: $(STAMP) ## scripts and adapters against real programs, as root
 	@# The lab's own tests look at everything that runs on this computer, so no other lab may start beside them.
 	trap 'exit 130' INT; failed=0; $(TEST) -n 2 --dist loadfile --ignore tests/integration/lab tests/integration || failed=1; \
-	$(TEST) tests/integration/lab || failed=1; exit $$failed
+	$(TEST) $(LAB_PART_OPTION) tests/integration/lab || failed=1; exit $$failed
 
 test-e2e-core: $(STAMP) ## the end-to-end tests that are marked core, as root
 	$(TEST) -m core tests/e2e
@@ -188,6 +209,10 @@ image-lock: $(STAMP) ## pin the wheels that go into the image, from requirements
 	$(BIN)/python -m sealimage lock
 
 # --- the lab ---------------------------------------------------------------------------------------------------------
+check-machine: ## say within seconds whether this machine can run the lab, and what it lacks
+	@$(PYTHON) hack/check_python.py
+	@$(PYTHON) -B -m sealab.readiness $(if $(SINGLE),--single)
+
 lab-up: $(STAMP) ## boot N bare machines: make lab-up N=5 NAME=lab
 	$(LAB) up --name $(NAME) -n $(N)
 
@@ -200,7 +225,7 @@ plane-up: $(STAMP) ## start a management plane NAME on loopback
 plane-down: $(STAMP) ## stop it
 	$(LAB) plane-down --name $(NAME)
 
-demo: $(STAMP) ## machines, management plane, operator, and a cluster of 3 control-plane hosts and 2 workers (SINGLE=1: one machine; UPSTREAM=1: download, not compile)
+demo: check-machine $(STAMP) ## machines, management plane, operator, and a cluster of 3 control-plane hosts and 2 workers (SINGLE=1: one machine; UPSTREAM=1: download, not compile)
 	@$(BIN)/python hack/demo/demo.py up $(if $(SINGLE),--single) $(if $(UPSTREAM),--upstream)
 
 demo-down: $(STAMP) ## remove the demo
@@ -210,4 +235,4 @@ screens: $(STAMP) ## run the demo and record what commands print, for the pictur
 	@$(BIN)/python hack/demo/record.py
 	$(BIN)/python hack/gen_screens.py
 
-.PHONY: help bench-scale sim-managers sim-paths sim-edits image release image-lock setup check check-code check-sample audit fuzz test test-full test-programs test-unit test-sim test-integration test-e2e-core e2e sim chaos conformance bench format docs screens crd lab-up lab-down plane-up plane-down demo demo-down
+.PHONY: help bench-scale sim-managers sim-paths sim-edits image release image-lock setup check check-code check-sample audit fuzz check-machine test test-merge first-tier test-full test-models test-programs test-unit test-sim test-integration test-e2e-core e2e sim chaos conformance bench format docs screens crd lab-up lab-down plane-up plane-down demo demo-down

@@ -8,6 +8,7 @@ import pytest
 from hypothesis import settings
 
 pytest_plugins = [
+    "needs",
     "labkit.images",
     "labkit.machines",
     "labkit.plane",

@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [check-code, test-unit, test-sim, test-integration, test-e2e-core]
+        target: [check-code, first-tier, test-unit, test-sim, test-integration, test-e2e-core]
     name: ${{ matrix.target }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
@@ -37,6 +37,11 @@ jobs:
         run: |
           apt-get update
           apt-get install --yes --no-install-recommends python3 python3-venv
+      - name: Install what tests need and do not fetch themselves
+        if: matrix.target == 'test-integration'
+        run: |
+          apt-get install --yes --no-install-recommends iproute2 systemd
+          go install github.com/sigstore/cosign/v3/cmd/cosign@v3.0.4
       - name: Let root read the checkout
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: make ${{ matrix.target }}
+      - run: make ${{ matrix.target }} REST=1 AS_USER='bash .ci/unprivileged'

@@ -10,7 +10,7 @@ from labkit.product import wait_for
 
 
 @pytest.fixture
-def ssh_agent():
+def ssh_agent(needs_sshd):
     """Provides the socket of a new agent without keys. Its folder has a short path, as sockets need it."""
     with tempfile.TemporaryDirectory() as folder:
         socket = Path(folder) / "socket"

@@ -15,7 +15,7 @@ COLLECTION = "/apis/sealcluster.io/v1alpha1/namespaces/default/sealclusters"
 
 
 @pytest.fixture(scope="module")
-def seal_plane() -> Iterator[Plane]:
+def seal_plane(needs_binaries: None) -> Iterator[Plane]:
     """Provides one plane with the CRD for all tests of a module."""
     with fresh_plane() as plane:
         install(plane)

@@ -75,7 +75,7 @@ class History:
 
 
 @pytest.fixture
-def argocd() -> Iterator[Callable[..., ArgoCD]]:
+def argocd(needs_binaries: None) -> Iterator[Callable[..., ArgoCD]]:
     """Provides `argocd(plane)`, which installs Argo CD's CRDs and settings. Stops its processes after the test."""
     made: list[ArgoCD] = []
 

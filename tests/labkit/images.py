@@ -1,6 +1,6 @@
 """Fixture for the lab's cluster images. Builds missing ones.
 
-pytest_plugins = ["labkit.images"]
+pytest_plugins = ["needs", "labkit.images"]
 """
 
 from typing import Protocol
@@ -18,6 +18,6 @@ class ClusterImages(Protocol):
 
 
 @pytest.fixture(scope="session")
-def cluster_image() -> ClusterImages:
+def cluster_image(needs_binaries: None) -> ClusterImages:
     """Provides cluster images from the lab's cache, or builds them."""
     return build

@@ -1,6 +1,6 @@
 """Fixtures for machines. They remove the machines even if a test fails or is interrupted.
 
-    pytest_plugins = ["labkit.machines"]
+    pytest_plugins = ["needs", "labkit.machines"]
 
 `machines(n)` or `machines(spec, spec, …)` boots a new lab. `fault` provides the functions of `sealab.faults`.
 The next session removes the labs of a killed test process.
@@ -60,13 +60,13 @@ def _no_leftovers() -> None:
 
 
 @pytest.fixture
-def machines(_no_leftovers: None) -> Iterator[Machines]:
+def machines(needs_lab: None, _no_leftovers: None) -> Iterator[Machines]:
     """Provides a factory for labs, and removes them after the test."""
     yield from _factory()
 
 
 @pytest.fixture(scope="module")
-def module_machines(_no_leftovers: None) -> Iterator[Machines]:
+def module_machines(needs_lab: None, _no_leftovers: None) -> Iterator[Machines]:
     """Provides the same factory for a module whose tests share machines."""
     yield from _factory()
 

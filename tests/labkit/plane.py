@@ -25,14 +25,14 @@ def fresh_plane(prefix: str = "test") -> Iterator[Plane]:
 
 
 @pytest.fixture
-def plane() -> Iterator[Plane]:
+def plane(needs_binaries: None) -> Iterator[Plane]:
     """Provides a management plane for one test."""
     with fresh_plane() as running:
         yield running
 
 
 @pytest.fixture(scope="module")
-def module_plane() -> Iterator[Plane]:
+def module_plane(needs_binaries: None) -> Iterator[Plane]:
     """Provides one management plane for all tests of a module."""
     with fresh_plane() as running:
         yield running

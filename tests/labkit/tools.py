@@ -5,6 +5,8 @@ import shutil
 import sys
 from pathlib import Path
 
+import pytest
+
 from sealab.command import run
 from sealab.debian import unpacked
 from sealab.paths import CACHE, locked
@@ -12,6 +14,15 @@ from sealab.paths import CACHE, locked
 COSIGN = "3.0.4"
 """Version of conda-forge's cosign."""
 SHELLCHECK = str(Path(sys.executable).with_name("shellcheck"))
+
+
+def if_installed(*commands: str | list[str]) -> list[object]:
+    """Returns the installed ones of these commands as parameters. `make test` leaves them out, so that it is the same everywhere."""
+
+    def name(command: str | list[str]) -> str:
+        return command.split()[0] if isinstance(command, str) else command[0]
+
+    return [pytest.param(command, marks=pytest.mark.binaries) for command in commands if shutil.which(name(command))]
 
 
 def busybox() -> str | None:

@@ -1,4 +1,4 @@
-"""A sandboxed host behind a real sshd, and the host port that reaches it."""
+"""A sandboxed host behind a real SSH server, and the host port that reaches it."""
 
 import contextlib
 import hashlib
@@ -6,10 +6,12 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
+import needs
 from sealcluster.core.ops import Job, Op, RunScript
 from sealcluster.core.ports import Credentials, Fence, HostKeyPolicy, HostTarget
 from sealcluster.host.adapter import SshHost, SshHosts
 from sealcluster.host.jobs import JobTimeouts
+from sshkit.any_server import ThreadedServer, start_any_server, user_name
 from sshkit.sandbox import Sandbox
 from sshkit.sshd import Sshd
 
@@ -29,12 +31,20 @@ class Machine:
     """A host under test: its files (`box`) and its host port (`port`)."""
 
     box: Sandbox
-    sshd: Sshd
+    server: Sshd | ThreadedServer
     hosts: list[SshHosts] = field(default_factory=list)
 
     @property
+    def sshd(self) -> Sshd:
+        """OpenSSH's server, for tests that look into it or disturb it."""
+        needs.use("sshd", "OpenSSH's server")
+        assert isinstance(self.server, Sshd)
+        return self.server
+
+    @property
     def target(self) -> HostTarget:
-        return HostTarget("m1", "127.0.0.1", self.sshd.port, Credentials(private_key=self.sshd.user_key), HostKeyPolicy(True))
+        credentials = Credentials(user=user_name(), become=False, private_key=self.server.user_key)
+        return HostTarget("m1", "127.0.0.1", self.server.port, credentials, HostKeyPolicy(True))
 
     def port(self, timeouts: JobTimeouts | None = None) -> SshHost:
         """A host port with its own connections, like that of another operator process."""
@@ -70,10 +80,10 @@ class Machine:
 @contextlib.contextmanager
 def machine(home: Path) -> Iterator[Machine]:
     """Start a host. The caller closes its ports."""
-    made = Machine(Sandbox(home), Sshd(home / "sshd").start())
+    made = Machine(Sandbox(home), start_any_server(home / "sshd"))
     made.own()
     try:
         yield made
     finally:
         made.box.power_off()
-        made.sshd.stop()
+        made.server.stop()

@@ -12,11 +12,15 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
+import needs
 from sealcluster.core.paths import PATH
 from sealcluster.host.scripts import Layout
+from sshkit.sshd import children
 
 SYSTEMD_RUN = """#!/bin/sh
 units=@UNITS@
+# In a container without an init process, a unit that has ended stays as a zombie.
+runs() { grep -qs '^State:.[^Z]' "/proc/$(cat "$1" 2>/dev/null)/status"; }
 limit= delay= refuses=
 while [ $# -gt 0 ]; do
 	case $1 in
@@ -31,7 +35,7 @@ done
 [ ! -e "$units/fail" ] || { cat "$units/fail" >&2; exit 1; }
 exec 8>"$units/lock"
 flock 8
-if [ -e "$units/$unit" ] && kill -0 "$(cat "$units/$unit")" 2>/dev/null; then
+if [ -e "$units/$unit" ] && runs "$units/$unit"; then
 	echo "Failed to start transient service unit: Unit $unit.service was already loaded or has a fragment file." >&2
 	exit 1
 fi
@@ -53,16 +57,18 @@ echo $pid >"$units/$unit"
 
 SYSTEMCTL = """#!/bin/sh
 units=@UNITS@
+# In a container without an init process, a unit that has ended stays as a zombie.
+runs() { grep -qs '^State:.[^Z]' "/proc/$(cat "$1" 2>/dev/null)/status"; }
 below() {
 	for process; do
 		echo "$process"
-		below $(ps --no-headers -o pid --ppid "$process")
+		below $(grep -lsx "PPid:.$process" /proc/[0-9]*/status | cut -d / -f 3)
 	done
 }
 case $1 in
 list-units)
 	for file in "$units"/sealcluster-*; do
-		! kill -0 "$(cat "$file")" 2>/dev/null || echo "${file##*/}.service loaded active running"
+		! runs "$file" || echo "${file##*/}.service loaded active running"
 	done
 	;;
 stop | restart | kill)
@@ -83,7 +89,7 @@ is-active)
 		exit
 	fi
 	unit=${2%.service}
-	if [ -e "$units/$unit" ] && kill -0 "$(cat "$units/$unit")" 2>/dev/null; then echo active; exit 0; fi
+	if [ -e "$units/$unit" ] && runs "$units/$unit"; then echo active; exit 0; fi
 	echo inactive
 	exit 3
 	;;
@@ -91,6 +97,14 @@ reboot) echo reboot >>"$units/reboots" ;;
 --version) echo "systemd 252 (252.38-1~deb12u1)" ;;
 esac
 """
+
+UNSHARE = """#!/bin/sh
+# Drops the words with which `as_node` gives a command the Node's name as its host name.
+[ "$1" != --uts ] || { shift 5; exec "$@"; }
+echo "unshare: this test needs the marker privileged" >&2
+exit 1
+"""
+"""For tests without needs, so that their scripts do the same for root as for others."""
 
 
 class Sandbox:
@@ -118,6 +132,8 @@ class Sandbox:
         (self.root / "proc/sys/kernel").symlink_to("/proc/sys/kernel")
         self.tool("systemd-run", SYSTEMD_RUN.replace("@UNITS@", str(self.units)))
         self.tool("systemctl", SYSTEMCTL.replace("@UNITS@", str(self.units)))
+        if not needs.declared():
+            self.tool("unshare", UNSHARE)
         self.layout = Layout(prefix=str(self.root), path=f"{self.bin}:{PATH}")
 
     @property
@@ -151,7 +167,7 @@ class Sandbox:
 
     def power_off(self) -> None:
         """Kill every unit, as a reboot does. Files stay."""
-        for pid in self.pids():
+        for pid in filter(alive, self.pids()):
             for group in _sessions_below(pid):
                 _kill(group)
         for file in self.units.glob("sealcluster-*"):
@@ -208,8 +224,7 @@ def _sessions_below(pid: int) -> list[int]:
     found, todo = [], [pid]
     while todo:
         found.append(todo.pop())
-        listed = subprocess.run(["ps", "--no-headers", "-o", "pid", "--ppid", str(found[-1])], capture_output=True, text=True, check=False)
-        todo += [int(word) for word in listed.stdout.split()]
+        todo += children(found[-1])
     return found
 
 

@@ -10,6 +10,7 @@ import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
+import needs
 from sealab.plane.ports import free_port
 from sealab.requirements import find_or_install
 
@@ -37,8 +38,12 @@ class Sshd:
     process: subprocess.Popen[bytes] | None = None
     begun: bool = False
     """True after the first start: others know the port now."""
+    replaceable: bool = False
+    """True if the test would also run with another server."""
 
     def __post_init__(self) -> None:
+        if not self.replaceable:
+            needs.use("sshd", "OpenSSH's server")
         self.home.mkdir(parents=True, exist_ok=True)
         new_key(self.home / "host_key")
         self.user_key = new_key(self.home / "user_key")
@@ -51,7 +56,8 @@ class Sshd:
 
     def start(self) -> "Sshd":
         """Start the server on its previous port. At the first start another port is tried if this one is taken."""
-        Path("/run/sshd").mkdir(exist_ok=True)
+        if os.geteuid() == 0:  # only then does sshd separate privileges
+            Path("/run/sshd").mkdir(exist_ok=True)
         while True:
             said = self._start()
             if not said:

@@ -113,7 +113,7 @@ def bmcs(hosts):
 
 
 @pytest.fixture
-def bastion(tmp_path, request):
+def bastion(needs_sshd, tmp_path, request):
     server = Sshd(tmp_path / "sshd", extra=getattr(request, "param", "")).start()
     yield Bastion(HERE, server.port, Credentials(getpass.getuser(), private_key=server.user_key), HostKeyPolicy(True))
     server.stop()
@@ -148,7 +148,7 @@ async def test_every_system_is_read_on_a_connection_of_its_own_and_without_a_pro
     assert [request.headers["Connection"] for request in fake.requests] == ["close"] * 5
 
 
-@pytest.mark.parametrize("jump", [False, True])
+@pytest.mark.parametrize("jump", [False, pytest.param(True, marks=pytest.mark.sshd)])
 async def test_no_request_is_sent_before_the_certificate_is_accepted(bmcs, fake, tls, tmp_path, request, jump):
     pinned = replace(fake.target, bastion=request.getfixturevalue("bastion") if jump else None)
     signed = replace(pinned, fingerprint="", ca=tls.pem)

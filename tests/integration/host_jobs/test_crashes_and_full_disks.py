@@ -3,7 +3,6 @@
 import asyncio
 import os
 import time
-from pathlib import Path
 
 import pytest
 
@@ -12,7 +11,7 @@ from sealcluster.core.ops import File, PutFiles, RunScript
 from sealcluster.core.ports import FactsQuery
 from sshkit.jobs import COUNT, runs, until
 from sshkit.machine import OURS, job
-from sshkit.sandbox import fill, small_disk
+from sshkit.sandbox import alive, fill, small_disk
 
 
 async def test_a_torn_journal_line_does_not_hurt_the_next_one(m1):
@@ -61,7 +60,7 @@ async def test_a_job_that_ends_while_the_host_is_observed_was_not_interrupted(m1
     await asyncio.sleep(1)  # it has found no result, and is about to ask whether the job runs
     m1.file("/work/go").touch()
     assert (await running).rc == 0
-    await until(lambda: not Path(f"/proc/{m1.box.pids()[0]}").exists(), "its process has ended")
+    await until(lambda: not alive(m1.box.pids()[0]), "its process has ended")
     slow.unlink()
     facts = await observing
     assert (facts.journal["step"].state, facts.jobs) == ("done", {})
@@ -111,7 +110,7 @@ async def test_old_directories_are_swept_but_never_a_running_one(m1):
 
 
 @pytest.fixture
-def little(m1):
+def little(needs_privileged, m1):
     """/var/lib/sealcluster on a file system of 3 MiB."""
     with small_disk(m1.box.state, "3m") as folder:
         m1.own()
@@ -170,6 +169,7 @@ async def test_what_was_staged_and_never_started_goes_after_an_hour(m1):
     assert m1.box.holding(b"swordfish") == ["jobs/.stage.new/env"]
 
 
+@pytest.mark.privileged
 async def test_a_file_system_that_is_read_only_now_is_named(m1, little):
     await m1.port().run(job(m1.shell("true")), 1, OURS)
     remade = await asyncio.create_subprocess_exec("mount", "-o", "remount,ro", little)

@@ -11,6 +11,7 @@ from sshkit.jobs import COUNT, runs, until
 from sshkit.machine import OURS, job
 
 
+@pytest.mark.sshd
 async def test_a_lost_link_is_made_anew_within_the_call(m1):
     op = m1.shell(COUNT + "while ! [ -e go ]; do sleep 0.05; done")
     running = asyncio.ensure_future(m1.port().run(job(op), 1, OURS))
@@ -23,6 +24,7 @@ async def test_a_lost_link_is_made_anew_within_the_call(m1):
     assert runs(m1) == 1
 
 
+@pytest.mark.sshd
 async def test_a_job_outlives_the_ssh_service(m1):
     op = m1.shell(COUNT + "while ! [ -e go ]; do sleep 0.05; done")
     running = asyncio.ensure_future(m1.port().run(job(op), 1, OURS))
@@ -34,6 +36,7 @@ async def test_a_job_outlives_the_ssh_service(m1):
     assert runs(m1) == 1
 
 
+@pytest.mark.sshd
 async def test_a_link_that_stays_lost_is_transient_and_the_job_goes_on(m1):
     op = m1.shell(COUNT + "while ! [ -e go ]; do sleep 0.05; done")
     running = asyncio.ensure_future(m1.port(JobTimeouts(poll=5, reconnect=0.3, pause=0.05)).run(job(op), 1, OURS))
@@ -48,6 +51,7 @@ async def test_a_link_that_stays_lost_is_transient_and_the_job_goes_on(m1):
     assert runs(m1) == 1
 
 
+@pytest.mark.sshd
 async def test_a_host_that_is_down_is_told_at_once(m1):
     m1.sshd.stop()
     async with asyncio.timeout(5):

@@ -43,7 +43,7 @@ def cleanable(m1, kubeadm):
 
 
 @pytest.fixture
-def little(m1):
+def little(needs_privileged, m1):
     """/var/lib/sealcluster on a file system of 3 MiB."""
     with small_disk(m1.box.state, "3m") as folder:
         m1.own()
@@ -51,7 +51,7 @@ def little(m1):
 
 
 @pytest.fixture
-def mount():
+def mount(needs_privileged):
     """Mounts at folders of a test; what is mounted still at its end goes."""
     with contextlib.ExitStack() as stack:
 

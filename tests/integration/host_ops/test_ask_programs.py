@@ -27,7 +27,7 @@ def flag(program, name, value):
 
 
 @pytest.fixture
-def ask(m1):
+def ask(needs_binaries, m1):
     """Provides `ask(question, …)`, which returns the answers."""
     m1.file(f"{DIRECTORY}/bin").mkdir(parents=True)
     for program in (*SERVERS, "kube-proxy", "kubelet", "kubeadm", "etcd"):

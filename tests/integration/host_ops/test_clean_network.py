@@ -14,7 +14,7 @@ SERVERS = "Prot LocalAddress:Port Scheduler Flags\nTCP  0A000009:01BB rr\nTCP  0
 
 
 @pytest.fixture
-def ip(cleanable):
+def ip(needs_privileged, cleanable):
     """The real `ip`, for the test and for the scripts, in a network namespace of their own."""
     with subprocess.Popen(["unshare", "--net", "sh", "-c", "echo && exec cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
         holder.stdout.readline()

@@ -79,6 +79,7 @@ def own_files(m1):
 
 
 @pytest.mark.parametrize("name", HOSTS)
+@pytest.mark.binaries
 async def test_a_host_is_converted_once_the_remedies_are_followed(m1, name):
     host = HOSTS[name]
     set_up(m1, host)
@@ -103,6 +104,7 @@ async def test_a_host_is_converted_once_the_remedies_are_followed(m1, name):
     assert "install ok installed" not in m1.file("/var/lib/dpkg/status").read_text()
 
 
+@pytest.mark.binaries
 async def test_a_conversion_that_fails_leaves_the_former_installation_and_can_be_repeated(m1):
     set_up(m1, replace(HOSTS["sealos 5"], packages={"kubelet": "", "containerd.io": ""}), f"[ -e {m1.box.root}/mended ]")
     write(m1, {f"{UNITS}/containerd.service": USUAL["/usr/lib/systemd/system/containerd.service"]})
@@ -117,6 +119,7 @@ async def test_a_conversion_that_fails_leaves_the_former_installation_and_can_be
     assert not m1.file("/etc/image-cri-shim.yaml").exists()
 
 
+@pytest.mark.binaries
 async def test_the_flags_of_the_kubelet_that_runs_count_and_not_those_of_its_edited_unit(m1):
     set_up(m1, ForeignHost())
     command = service(USUAL, "kubelet").command
@@ -124,6 +127,7 @@ async def test_the_flags_of_the_kubelet_that_runs_count_and_not_those_of_its_edi
     assert (await compare(m1))[0].carried_flags == ("--max-pods=200",)
 
 
+@pytest.mark.binaries
 async def test_the_containerd_that_runs_is_asked_for_its_settings(m1):
     set_up(m1, ForeignHost())
     info = {"config": {"containerdRootDir": "/data", "containerd": {"snapshotter": "zfs"}, "cni": {"binDir": "/usr/lib/cni"}}}
@@ -133,6 +137,7 @@ async def test_the_containerd_that_runs_is_asked_for_its_settings(m1):
     assert (look.runtime, sorted(stops)) == (Runtime("/data", "zfs"), ["containerd/--state", "containerd/cni.bin_dir"])
 
 
+@pytest.mark.binaries
 async def test_a_converted_host_moves_although_its_administrator_has_given_the_address(m1):
     set_up(m1, ForeignHost({"/etc/default/kubelet": "KUBELET_EXTRA_ARGS=--node-ip=192.168.7.21 --v=2\n"}))
     await convert(m1, (await compare(m1))[0])
@@ -140,6 +145,8 @@ async def test_a_converted_host_moves_although_its_administrator_has_given_the_a
     assert [flag for flag in kubelet_command(m1) if flag.startswith(("--node-ip", "--v="))] == ["--node-ip=10.7.0.21", "--v=2"]
 
 
+@pytest.mark.privileged
+@pytest.mark.binaries
 async def test_static_pods_are_compared_with_another_data_directory_and_a_chain_is_seen(m1):
     set_up(m1, ForeignHost())
     usual, root = cluster({"etcd": {"local": {"dataDir": "/data/etcd"}}}).first, m1.box.root
@@ -160,6 +167,7 @@ async def test_static_pods_are_compared_with_another_data_directory_and_a_chain_
 
 
 @pytest.mark.parametrize(("directory", "rc"), [("/var/lib/etcd", 0), ("/var/lib/etcd-from-backup", 66)])
+@pytest.mark.binaries
 async def test_a_restore_is_refused_if_etcd_has_its_data_elsewhere(m1, directory, rc):
     set_up(m1, ForeignHost())
     flags = ("--name=m1", "--data-dir=/var/lib/etcd", "--initial-advertise-peer-urls=https://192.168.7.1:2380", "--initial-cluster=m1=x")
@@ -169,6 +177,7 @@ async def test_a_restore_is_refused_if_etcd_has_its_data_elsewhere(m1, directory
     assert (await m1.port_.inspect()).facts.peer_address == "192.168.7.1"
 
 
+@pytest.mark.binaries
 async def test_the_name_in_a_kubeconfig_is_resolved(m1):
     set_up(m1, ForeignHost())
     write(m1, {"/etc/kubernetes/kubelet.conf": "    server: https://api.example:6443\n", "/etc/hosts": "10.0.0.1 m1 api.example\n"})
@@ -176,6 +185,7 @@ async def test_the_name_in_a_kubeconfig_is_resolved(m1):
 
 
 @pytest.mark.parametrize("text", ['password = "canary', 'root = "/a; reboot"'])
+@pytest.mark.binaries
 async def test_settings_that_make_no_sense_stop_the_conversion(m1, text):
     set_up(m1, ForeignHost({CONTAINERD: text}))
     look, stops = await compare(m1)

@@ -29,7 +29,7 @@ exec {real} "$@"
 
 
 @pytest.fixture
-async def three(tmp_path):
+async def three(needs_binaries, tmp_path):
     commands = binaries(["etcd", "etcdctl", "etcdutl"])
     with contextlib.ExitStack() as stack:
         hosts = [Host(stack.enter_context(machine(tmp_path / name)), name, commands) for name in ("m1", "m2", "m3")]

@@ -29,7 +29,7 @@ def free_url():
 
 
 @pytest.fixture
-def etcdctl(m1, tmp_path):
+def etcdctl(needs_binaries, m1, tmp_path):
     """Starts an etcd with a small quota as the host's container. Returns a function that tells whether etcdctl succeeds."""
     commands, client, peer = binaries(["etcd", "etcdctl"]), free_url(), free_url()
     flags = [f"--quota-backend-bytes={QUOTA}", f"--listen-client-urls={client}", f"--advertise-client-urls={client}"]

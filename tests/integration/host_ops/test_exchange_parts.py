@@ -153,6 +153,7 @@ async def test_a_host_whose_port_is_taken_offers_nothing_but_downloads(hosts):
         assert await parts(hosts[1]) == {hashlib.sha256(data).hexdigest()}
 
 
+@pytest.mark.privileged
 async def test_a_disk_without_room_is_named(hosts):
     with small_disk(hosts[1].box.state, "3m"):
         hosts[1].own()

@@ -56,13 +56,13 @@ def without_curl(m1):
     folder = m1.box.bin
     for directory in ("/usr/bin", "/bin", "/usr/sbin"):
         for file in Path(directory).iterdir():
-            if file.name != "curl" and not (folder / file.name).exists():
+            if file.name != "curl" and not os.path.lexists(folder / file.name):
                 (folder / file.name).symlink_to(file)
     object.__setattr__(m1.box.layout, "path", str(folder))
     m1.port_ = m1.port()
 
 
-@pytest.mark.parametrize("curl", [True, False], ids=["curl", "bash"])
+@pytest.mark.parametrize("curl", [pytest.param(True, marks=pytest.mark.binaries), False], ids=["curl", "bash"])
 async def test_parts_are_fetched_and_verified(m1, server, curl):
     if not curl:
         without_curl(m1)
@@ -80,7 +80,7 @@ async def test_parts_are_fetched_and_verified(m1, server, curl):
     assert len(Distribution.seen) == asked
 
 
-@pytest.mark.parametrize("curl", [True, False], ids=["curl", "bash"])
+@pytest.mark.parametrize("curl", [pytest.param(True, marks=pytest.mark.binaries), False], ids=["curl", "bash"])
 @pytest.mark.parametrize("fault", ["corrupt", "absent", "password"])
 async def test_a_bad_download_leaves_nothing(m1, server, fault, curl):
     if not curl:
@@ -97,7 +97,7 @@ async def test_a_bad_download_leaves_nothing(m1, server, fault, curl):
     assert {"corrupt": "sha256", "absent": "404", "password": "401"}[fault] in result.log
 
 
-@pytest.mark.parametrize("curl", [True, False], ids=["curl", "bash"])
+@pytest.mark.parametrize("curl", [pytest.param(True, marks=pytest.mark.binaries), False], ids=["curl", "bash"])
 async def test_parts_that_do_not_fit_are_told_and_leave_room(m1, server, little, curl):
     if not curl:
         without_curl(m1)
@@ -114,6 +114,7 @@ async def test_parts_that_do_not_fit_are_told_and_leave_room(m1, server, little,
     assert (await m1.port_.facts(FactsQuery())).parts == {small}
 
 
+@pytest.mark.binaries
 async def test_parts_come_straight_from_the_server(m1, server, tmp_path):
     """What root has in ~/.curlrc or in its environment: the registry's password would go to that proxy."""
     curl = shutil.which("curl")

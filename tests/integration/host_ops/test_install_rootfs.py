@@ -3,6 +3,8 @@
 import os
 import shutil
 
+import pytest
+
 from sealcluster.core.ops import File, InstallRootfs
 from sealcluster.core.ports import FactsQuery
 from sshkit.ops import ROOT, do, done, part, tree
@@ -48,6 +50,7 @@ async def test_a_part_that_is_not_there_is_named(m1):
     assert not m1.file(f"{ROOT}/bin").exists()
 
 
+@pytest.mark.privileged
 async def test_half_a_tree_does_not_keep_the_disk_full(m1):
     with small_disk(m1.file("/var/lib/sealos"), "3m"):
         await done(m1, InstallRootfs(ROOT, (part(m1, {"bin/a": b"1"}),)))

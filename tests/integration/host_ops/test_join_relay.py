@@ -1,7 +1,6 @@
 """While a worker joins, the API answers on it before its load balancer runs. The relay is systemd's real one, and the test plays the kubelet."""
 
 import asyncio
-import os
 import socket
 from pathlib import Path
 
@@ -16,7 +15,7 @@ BALANCER, RELAY, LEADER = "127.0.0.1", "127.0.0.2", "127.0.0.3"
 NAME = "api.example"
 COPY = "/var/lib/kubelet/pods/kube-proxy/etc-hosts"
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0 or not Path(PROXY).exists(), reason="needs root to mount a file, and systemd's proxy")
+pytestmark = [pytest.mark.privileged, pytest.mark.skipif(not Path(PROXY).exists(), reason="needs systemd's proxy: apt-get install systemd")]
 
 
 @pytest.fixture

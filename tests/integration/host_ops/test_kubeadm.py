@@ -319,6 +319,7 @@ HARDENED = [KubeadmInit(CONFIG, hardened=True), KubeadmJoin(CONFIG, "control-pla
 
 
 @pytest.mark.parametrize("op", HARDENED, ids=["init", "join"])
+@pytest.mark.privileged
 async def test_in_a_hardened_cluster_only_root_reads_the_nodes_files_and_etcd_owns_its_data(m1, accounts, kubelet, op):
     await done(m1, op)
     assert {file.stat().st_mode & 0o777 for file in kubelet} == {0o600}
@@ -334,6 +335,7 @@ async def test_a_cluster_without_hardened_defaults_keeps_its_owners_and_permissi
     assert accounts() == []
 
 
+@pytest.mark.privileged
 async def test_a_rootless_etcd_keeps_its_data_directory(m1, accounts, kubelet):
     os.chown(m1.file("/var/lib/etcd"), 4711, 4711)
     await done(m1, HARDENED[0])
@@ -347,6 +349,7 @@ async def test_a_disk_for_etcd_belongs_to_root_again_after_a_reset(m1, accounts,
     assert accounts()[-1] == f"chown 0:0 {disk}"
 
 
+@pytest.mark.privileged
 async def test_without_an_owner_for_its_data_etcd_runs_all_the_same(m1, accounts, kubelet):
     m1.box.tool("useradd", "#!/bin/sh\nexit 1\n")
     result = await done(m1, HARDENED[0])

@@ -81,6 +81,7 @@ async def test_a_disk_that_fills_up_meanwhile_forgets_nothing(m1, little, tool):
     assert len((await m1.port_.facts(FactsQuery())).files) == len(olds) + 1
 
 
+@pytest.mark.privileged
 async def test_a_try_that_fails_leaves_nothing(m1):
     with small_disk(m1.file("/etc/small"), "100k") as small:
         for _ in range(2):

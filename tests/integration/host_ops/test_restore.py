@@ -174,7 +174,7 @@ class Host:
 
 
 @pytest.fixture(params=["", "/var/lib/etcd/disk/wal"], ids=["", "with a disk for the log"])
-async def pair(tmp_path, request):
+async def pair(needs_binaries, tmp_path, request):
     commands = binaries(["etcd", "etcdctl", "etcdutl"])
     with machine(tmp_path / "1") as first, machine(tmp_path / "2") as second:
         hosts = [Host(first, "m1", commands), Host(second, "m2", commands)]
@@ -245,7 +245,7 @@ exec @REAL@ "$@"
 
 
 @pytest.fixture
-async def alone(tmp_path):
+async def alone(needs_binaries, tmp_path):
     """One host whose etcd has a key `kept` in a snapshot that is about to be taken."""
     with machine(tmp_path / "1") as made:
         host = Host(made, "m1", binaries(["etcd", "etcdctl", "etcdutl"]))
@@ -282,6 +282,7 @@ def revision_now(host):
 
 
 @pytest.mark.parametrize("image", ["with etcdutl", "3.6.4-0", "before 3.5.10"])
+@pytest.mark.binaries
 async def test_every_restore_ends_above_all_revisions_and_keeps_the_data_from_before(alone, image):
     tools = alone.made.file("/proc/4711/root/usr/local/bin")
     if image != "with etcdutl":

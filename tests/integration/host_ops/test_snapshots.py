@@ -34,7 +34,7 @@ done
 
 
 @pytest.fixture
-def etcd(m1, tmp_path):
+def etcd(needs_binaries, m1, tmp_path):
     """A running etcd in a container of the host. Returns a function that calls etcdctl, and whose `start_on` gives etcd another data directory."""
     commands = binaries(["etcd", "etcdctl", "etcdutl"])
     port, peer = free_port(), free_port()
@@ -130,6 +130,7 @@ async def test_a_file_that_was_cut_off_later_does_not_count(m1, etcd):
     assert [s.number for s in await taken(m1)] == [1]
 
 
+@pytest.mark.privileged
 async def test_a_disk_without_room_for_etcd_gets_no_snapshot(m1, etcd):
     with small_disk(m1.box.state, "60m"):
         m1.own()

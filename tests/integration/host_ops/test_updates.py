@@ -57,6 +57,7 @@ def calls(m1):
     return read
 
 
+@pytest.mark.privileged
 async def test_the_first_control_plane_host_upgrades_the_cluster_and_keeps_certificates(m1, calls):
     older = m1.file("/etc/kubernetes/tmp/kubeadm-backup-etcd-1")
     older.mkdir(parents=True)
@@ -96,12 +97,14 @@ async def test_a_control_plane_host_returns_to_its_static_pods_from_before_the_u
         assert (snapshots / "etcdutl").read_text() == "old"
 
 
+@pytest.mark.privileged
 async def test_other_hosts_upgrade_themselves(m1, calls):
     await done(m1, KubeadmUpgrade(ROOT, "v1.35.2", "w1"))
     (line,) = calls()
     assert line.startswith("w1: kubeadm upgrade node --certificate-renewal=false")
 
 
+@pytest.mark.privileged
 async def test_an_upgrade_on_the_way_uses_another_kubeadm_and_leaves_no_trace_of_it(m1, calls):
     listing = '#!/bin/sh\n[ "$1" != config ] || { echo registry.k8s.io/etcd:3.6.6-0; exit; }\n'
     tool = NEW_KUBEADM.replace("#!/bin/sh\n", listing).replace("@ROOT@", str(m1.box.root)).replace("kubeadm $*", "other kubeadm $*")
@@ -140,6 +143,7 @@ async def test_a_control_plane_host_stores_the_settings_before_it_applies_them(m
     assert found == ["init phase upload-config all", "init phase addon kube-proxy", "upgrade node"]
 
 
+@pytest.mark.privileged
 async def test_a_worker_reads_the_settings_from_the_cluster_and_restarts_kubelet(m1, calls):
     await done(m1, KubeadmConfigure(ROOT, "w1"))
     found = calls()
@@ -271,7 +275,7 @@ esac
 
 
 @pytest.fixture
-def staged(m1, calls):
+def staged(needs_privileged, m1, calls):
     """A control-plane host of v1.34.4 with etcd 3.6.5, whose kubeadm can write static pods ahead. Returns a reader of the pods' tags."""
     root, pods = str(m1.box.root), m1.file("/etc/kubernetes/manifests")
     pods.mkdir(parents=True)

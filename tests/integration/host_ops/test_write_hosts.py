@@ -34,6 +34,7 @@ async def test_hosts_keep_other_peoples_lines(m1, before, after):
     assert sorted(f.name for f in hosts.parent.glob("hosts*")) == ["hosts"]
 
 
+@pytest.mark.privileged
 async def test_a_hosts_file_that_is_a_mount_is_written_in_place(m1):
     hosts = m1.file("/etc/hosts")
     mount = await asyncio.create_subprocess_exec("mount", "--bind", hosts, hosts)
@@ -59,6 +60,7 @@ async def test_the_copies_of_running_pods_follow(m1):
     assert other.read_text() == "10.0.0.7 pod\n"
 
 
+@pytest.mark.privileged
 async def test_nothing_is_left_where_the_disk_is_full(m1):
     etc = m1.file("/etc/hosts").parent
     mount = await asyncio.create_subprocess_exec("mount", "-t", "tmpfs", "-o", "size=16k", "none", etc)

@@ -43,7 +43,7 @@ async def test_the_text_is_in_no_list_of_processes_and_its_commands_get_no_input
 
 
 async def test_secrets_of_the_login_are_masked(m1):
-    key = m1.sshd.user_key.splitlines()[2]
+    key = m1.server.user_key.splitlines()[2]
     lines = []
     await m1.port().command(f"echo '{key}'", within=30, on_line=lines.append)
     assert lines == ["***"]

@@ -60,7 +60,7 @@ async def test_the_facts_of_a_bare_machine_have_its_identity_and_resources(m1):
     assert facts.cpus >= 1
     assert facts.memory_mib > 100
     assert facts.disks["/var/lib"].total >= facts.disks["/var/lib"].free > 0
-    assert m1.sshd.port in facts.listening
+    assert m1.server.port in facts.listening
     assert facts.tools_missing == {tool for tool in USUAL_COMMANDS.split() if shutil.which(tool, path=PATH) is None}
     assert (facts.owner, facts.fence, facts.journal, facts.jobs, facts.parts) == (None, 0, {}, {}, frozenset())
     assert (facts.hosts_block, facts.etcd, facts.leftovers) == (None, None, ())
@@ -321,6 +321,7 @@ async def test_the_container_of_a_silent_load_balancer_is_looked_at(m1, containe
         assert (await m1.port().facts(query)).balancer_crash == ""
 
 
+@pytest.mark.sshd
 async def test_start_up_files_may_print_what_they_like(m1, tmp_path):
     m1.sshd.stop()
     m1.sshd.extra = "ForceCommand printf 'Welcome \\377\\n=abc end\\n'; exec /bin/sh -c \"$SSH_ORIGINAL_COMMAND\""
@@ -351,6 +352,7 @@ async def test_an_answer_that_breaks_off_is_transient(m1):
         await m1.port().facts(FactsQuery())
 
 
+@pytest.mark.sshd
 async def test_many_looks_at_once_share_one_connection(m1):
     port = m1.port()
     await asyncio.gather(*(port.facts(FactsQuery()) for _ in range(6)))

@@ -106,6 +106,7 @@ async def test_the_file_that_the_kubelet_gives_to_pods_must_exist(m1, setting, i
     assert await said(m1) == ([f"the kubelet starts no pod without {setting}, which is missing"] if is_missing else [])
 
 
+@pytest.mark.privileged
 async def test_a_disk_that_has_become_read_only_is_named(m1):
     with small_disk(m1.file("/var/lib"), "3m") as disk:
         (disk / "kubelet").mkdir()

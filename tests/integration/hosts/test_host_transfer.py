@@ -57,6 +57,7 @@ async def test_a_broken_transfer_goes_on_where_it_ended(m1, tmp_path):
     assert (store / digest).read_bytes() == file.read_bytes()
 
 
+@pytest.mark.sshd
 async def test_a_link_that_breaks_leaves_a_part_to_resume(m1, tmp_path):
     digest, file = part(tmp_path, 120_000_000)
     partial = m1.box.state / "store" / f"{digest}.part"
@@ -96,6 +97,7 @@ async def test_two_senders_of_one_part_do_not_mix(m1, tmp_path):
     assert hashlib.sha256((m1.box.state / "store" / digest).read_bytes()).hexdigest() == digest
 
 
+@pytest.mark.sshd
 async def test_several_parts_travel_side_by_side_on_one_connection(m1, tmp_path):
     parts = [part(tmp_path, 1_000_000, f"p{n}") for n in range(4)]
     port = m1.port()
@@ -103,6 +105,7 @@ async def test_several_parts_travel_side_by_side_on_one_connection(m1, tmp_path)
     assert len(m1.sshd.sessions()) == 1
 
 
+@pytest.mark.privileged
 async def test_a_full_disk_is_named(m1, tmp_path):
     digest, file = part(tmp_path, 5_000_000)
     with small_disk(m1.box.state, "2m"):
@@ -234,6 +237,7 @@ async def test_a_snapshot_that_is_gone_or_of_another_cluster_is_not_read(m1):
             pass
 
 
+@pytest.mark.sshd
 async def test_a_link_that_breaks_while_a_snapshot_is_read_ends_it_early(m1):
     content = snapshot(m1, 40_000_000)
     read = 0

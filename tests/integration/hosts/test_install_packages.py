@@ -86,7 +86,7 @@ class Apt:
 
 
 @pytest.fixture
-async def apt(m1):
+async def apt(needs_binaries, m1):
     """Version 1 of `library` is installed, and version 2 is available."""
     made = Apt(m1)
     made.publish("library", "1")

@@ -49,6 +49,7 @@ def stored(m1, digest):
     return (m1.box.state / "store" / digest).read_bytes()
 
 
+@pytest.mark.sshd
 async def test_a_thin_line_carries_a_part_compressed(m1, tmp_path):
     digest, file = part(tmp_path, 24)
     async with line_to(m1.sshd.port, rate=THIN) as line:
@@ -57,6 +58,7 @@ async def test_a_thin_line_carries_a_part_compressed(m1, tmp_path):
     assert line.sent < 12 * MIB
 
 
+@pytest.mark.sshd
 async def test_a_fast_link_carries_a_part_as_it_is(m1, tmp_path, monkeypatch):
     monkeypatch.setattr("sealcluster.host.transfer.Uplink", lambda: Uplink(lambda: 0.0))  # it stays fast on a busy computer
     digest, file = part(tmp_path, 24)
@@ -66,6 +68,7 @@ async def test_a_fast_link_carries_a_part_as_it_is(m1, tmp_path, monkeypatch):
     assert line.sent > 24 * MIB
 
 
+@pytest.mark.sshd
 async def test_a_host_without_gzip_gets_a_part_as_it_is(m1, tmp_path):
     m1.box.hide("gzip")
     digest, file = part(tmp_path, 6)
@@ -84,6 +87,7 @@ async def test_what_is_compressed_already_is_not_compressed_again(m1, tmp_path):
 
 
 @pytest.mark.usefixtures("always_compress")
+@pytest.mark.sshd
 async def test_an_interrupted_compressed_upload_resumes(m1, tmp_path):
     digest, file = part(tmp_path, 48)
     partial = m1.box.state / "store" / f"{digest}.part"
@@ -121,6 +125,7 @@ async def test_damaged_compressed_data_are_refused(m1, tmp_path, monkeypatch, da
 
 
 @pytest.mark.usefixtures("always_compress")
+@pytest.mark.privileged
 async def test_a_disk_that_fills_while_frames_are_unpacked_is_named(m1, tmp_path):
     digest, file = part(tmp_path, 5)
     with small_disk(m1.box.state, "2m"):
@@ -130,6 +135,7 @@ async def test_a_disk_that_fills_while_frames_are_unpacked_is_named(m1, tmp_path
     assert caught.value.reason == "DiskFull"
 
 
+@pytest.mark.sshd
 async def test_more_parts_travel_side_by_side_to_a_distant_host(m1):
     async with line_to(m1.sshd.port, delay=0.05) as line:
         port = through(m1, line)

@@ -67,6 +67,8 @@ def test_an_interrupted_session_leaves_no_lab_for_long(way: signal.Signals, tmp_
         "pytest",
         "-q",
         "-p",
+        "needs",
+        "-p",
         "labkit.machines",
         "--rootdir",
         str(tmp_path),

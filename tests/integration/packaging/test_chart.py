@@ -392,8 +392,13 @@ def queries() -> list[str]:
     return [rule["expr"] for rule in alerts()] + shown
 
 
-@pytest.mark.parametrize("query", queries())
-def test_a_query_reads_what_the_operator_gives(query: str) -> None:
+def test_every_query_reads_what_the_operator_gives(subtests: pytest.Subtests) -> None:
+    for query in queries():
+        with subtests.test(query):
+            check_query(query)
+
+
+def check_query(query: str) -> None:
     promql_parser.parse(query)
     bare = re.sub(r'"[^"]*"', "", query)
     asked = set(re.findall(r"\b(?:sealcluster|process)_\w+", bare))

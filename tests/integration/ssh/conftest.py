@@ -22,7 +22,7 @@ async def pool():
 
 
 @pytest.fixture
-def sshd(tmp_path, request):
+def sshd(needs_sshd, tmp_path, request):
     server = Sshd(tmp_path / "sshd", extra=getattr(request, "param", "")).start()
     yield server
     server.stop()

@@ -68,7 +68,7 @@ pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="logs in as root")
 
 
 @pytest.fixture
-def desk(tmp_path, ssh_agent):
+def desk(needs_sshd, tmp_path, ssh_agent):
     (tmp_path / "home/.ssh").mkdir(parents=True)
     sshd = Sshd(tmp_path / "host", extra=f"TrustedUserCAKeys {tmp_path}/host/authority.pub")
     new_key(sshd.home / "authority")
@@ -145,6 +145,7 @@ def test_a_full_agent_without_a_named_key_is_explained(desk):
     assert "as IdentityFile" in desk.adopt()
 
 
+@pytest.mark.sshd
 def test_a_proxy_command_leads_to_a_chain_of_jump_hosts_with_their_own_keys(desk, tmp_path):
     (tmp_path / "relay.py").write_text(RELAY)
     outer, inner = Sshd(tmp_path / "outer").start(), Sshd(tmp_path / "inner").start()

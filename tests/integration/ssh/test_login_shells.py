@@ -6,12 +6,13 @@ import shutil
 
 import pytest
 
+from labkit.tools import if_installed
 from sealcluster.core.ports import Credentials
 from sealcluster.ssh.command import Become, compose, quote
 from sshkit.logins import PRIVATE, say, target
 
 AWKWARD = "a\\\\b \\' !! !$ 100%s ä $HOME `id` \"\n\t\\\nend"
-SHELLS = [shell for shell in ("dash", "bash", "zsh", "tcsh", "fish") if shutil.which(shell)]
+SHELLS = ["sh", "bash", *if_installed("dash", "zsh", "tcsh", "fish")]
 OPS = Credentials(user="ops", private_key=PRIVATE)
 
 

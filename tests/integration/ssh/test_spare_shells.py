@@ -88,6 +88,7 @@ async def test_a_link_that_breaks_under_a_waiting_shell_is_no_success(server, fa
 
 
 @pytest.mark.parametrize("sessions", [1, 2, 10])
+@pytest.mark.sshd
 async def test_commands_get_through_however_few_sessions_sshd_allows(far, tmp_path, sessions):
     sshd = Sshd(tmp_path, f"MaxSessions {sessions}").start()
     try:

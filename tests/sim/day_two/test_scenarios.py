@@ -21,6 +21,7 @@ def test_overlapping_operations_end_well(manager):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("scenario", REGRESSIONS, ids=str)
+@pytest.mark.regression
 def test_a_stored_scenario_ends_well(scenario):
     assert runner.run(scenario).problems == []
 

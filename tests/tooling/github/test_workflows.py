@@ -36,18 +36,30 @@ def steps_of(path: Path) -> list[dict]:
     return [step for job in jobs.values() for step in job["steps"]]
 
 
-def test_each_part_of_make_test_has_a_job():
+def test_each_part_of_make_test_merge_has_a_job():
     path = ROOT / ".github/workflows/check.yml"
-    recipes = (ROOT / "Makefile").read_text().partition("\ntest: ")[2].partition("\ntest-unit: ")[0]
-    parts = set(re.findall(r"\b(?:check|test)-[a-z0-9-]+", recipes)) - {"test-full", "test-programs"}
+    recipes = (ROOT / "Makefile").read_text().partition("\ntest-merge: ")[2].partition("\ntest-unit: ")[0]
+    parts = set(re.findall(r"\b(?:check|first|test)-[a-z0-9-]+", recipes)) - {
+        "check-machine",
+        "test-merge",
+        "test-full",
+        "test-models",
+        "test-programs",
+    }
     assert set(yaml.safe_load(path.read_text())["jobs"]["check"]["strategy"]["matrix"]["target"]) == parts
-    assert steps_of(path)[-1]["run"] == "make ${{ matrix.target }}"
+    assert steps_of(path)[-1]["run"] == "make ${{ matrix.target }} REST=1 AS_USER='bash .ci/unprivileged'"
 
 
 def test_a_scheduled_workflow_runs_make_test_full():
     path = ROOT / ".github/workflows/nightly.yml"
     assert "schedule" in yaml.safe_load(path.read_text())[True]  # YAML reads `on` as true
-    assert steps_of(path)[-1]["run"] == "make test-full"
+    assert {"run": "make test-full"} in steps_of(path)
+
+
+def test_each_group_of_end_to_end_tests_has_a_scheduled_job():
+    job = yaml.safe_load((ROOT / ".github/workflows/nightly.yml").read_text())["jobs"]["e2e"]
+    assert set(job["strategy"]["matrix"]["group"]) == {file.parent.name for file in (ROOT / "tests/e2e").rglob("test_*.py")}
+    assert job["steps"][-1]["run"] == "make e2e GROUP=${{ matrix.group }}"
 
 
 def test_a_scheduled_workflow_runs_only_the_script_of_the_first_cluster():
@@ -58,8 +70,10 @@ def test_a_scheduled_workflow_runs_only_the_script_of_the_first_cluster():
     assert FIRST_CLUSTER.stat().st_mode & stat.S_IXUSR
 
 
-def test_shellcheck_accepts_the_script_of_the_first_cluster():
-    done = subprocess.run([SHELLCHECK, FIRST_CLUSTER], capture_output=True, text=True, check=False)
+def test_shellcheck_accepts_the_scripts_that_workflows_run():
+    done = subprocess.run(
+        [SHELLCHECK, FIRST_CLUSTER, ROOT / ".ci/run", ROOT / ".ci/unprivileged"], capture_output=True, text=True, check=False
+    )
     assert done.returncode == 0, done.stdout
 
 
@@ -73,6 +87,7 @@ def test_the_script_creates_its_cluster_as_the_readme_does():
 
 
 @each_workflow_and_example
+@pytest.mark.binaries
 def test_actionlint_accepts_the_workflow_but_not_a_misspelled_copy(path):
     # Both runs are in one test, because two parallel tests would each compile actionlint.
     valid = actionlint(path.read_text())

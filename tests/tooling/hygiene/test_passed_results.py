@@ -46,6 +46,7 @@ def tree(root, files):
         (root / name).write_text(text)
 
 
+@pytest.mark.binaries
 def test_a_result_survives_only_the_edits_that_cannot_affect_its_test(tmp_path):
     tree(tmp_path, FILES)
     key = Results(tmp_path).key(TEST)
@@ -59,6 +60,7 @@ def test_a_result_survives_only_the_edits_that_cannot_affect_its_test(tmp_path):
 
 
 @pytest.mark.thorough
+@pytest.mark.binaries
 def test_only_files_whose_tests_have_all_passed_with_their_teardown_are_left_out(tmp_path):
     tests = {
         "passes": "def test_passes(): pass",

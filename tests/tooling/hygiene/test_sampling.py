@@ -1,80 +1,135 @@
-"""What `make check` leaves out: nothing is lost between it and the rest."""
+"""The tiers together hold every test, and none twice."""
 
 import os
 import subprocess
+import sys
 from dataclasses import dataclass
+from itertools import compress, product
 from pathlib import Path
 
 import pytest
 
+import needs
 import sampling
 from simulator import rotation
 
 TESTS = Path(sampling.__file__).parent
+OWN_TARGETS = ("e2e", "bench", "chaos", "conformance")
+"""Folders that the make target of the same name runs."""
 
 
-@dataclass
+@dataclass(frozen=True)
 class Item:
     nodeid: str
-    marked: bool = False
+    marks: str = ""
+    fixturenames: tuple[str, ...] = ()
 
     @property
     def path(self):
-        return TESTS / self.nodeid.partition("::")[0].removeprefix("tests/")
+        return TESTS / self.nodeid.partition("::")[0]
+
+    def iter_markers(self):
+        return [getattr(pytest.mark, name).mark for name in self.marks.split()]
 
     def get_closest_marker(self, name):
-        return {"thorough": self.marked, "scenarios": "/cli/" in self.nodeid, "rotating": None}[name] or None
-
-
-class Config:
-    """pytest's, as far as it is asked."""
-
-    def __init__(self, wanted):
-        self.wanted, self.hook, self.left = wanted, self, []
-
-    def getoption(self, name):
-        assert name == "--run"
-        return self.wanted
-
-    def pytest_deselected(self, items):
-        self.left += items
+        return next((mark for mark in self.iter_markers() if mark.name == name), None)
 
 
 ITEMS = [
-    Item("tests/sim/test_a.py::test_table[1]", marked=True),
-    Item("tests/sim/test_a.py::test_table[2]"),
-    Item("tests/sim/test_a.py::test_table[3]"),
-    Item("tests/sim/test_a.py::test_one"),
-    Item("tests/sim/test_a.py::test_long", marked=True),
-    Item("tests/unit/test_b.py::test_table[1]"),
-    Item("tests/unit/test_b.py::test_table[2]"),
-    Item("tests/unit/test_b.py::test_long", marked=True),
-    Item("tests/unit/cli/test_c.py::test_first"),
-    Item("tests/unit/cli/test_c.py::test_second"),
+    Item("sim/test_a.py::slow", "thorough"),
+    Item("sim/test_a.py::first"),
+    Item("sim/test_a.py::second"),
+    Item("sim/test_a.py::stored", "thorough regression"),
+    Item("sim/test_a.py::listed", "thorough", ("seed",)),
+    Item("unit/test_b.py::table[1]"),
+    Item("unit/test_b.py::table[2]"),
+    Item("unit/cli/test_c.py::first command", "scenarios"),
+    Item("unit/cli/test_c.py::second command", "scenarios"),
+    Item("integration/host_ops/test_d.py::script"),
+    *(Item(f"integration/host_ops/test_d.py::{need}", need) for need in needs.NEEDS),
+    *(Item(f"integration/lab/{file.name}::{file.stem}", "lab") for file in sampling.LAB_TESTS),
 ]
+EVERY_PART = range(rotation.PARTS**2)
 
 
-def chosen(wanted):
-    items, config = list(ITEMS), Config(wanted)
-    sampling.pytest_collection_modifyitems(config, items)
-    assert [i for i in ITEMS if i in items or i in config.left] == ITEMS
-    return [i.nodeid.partition("::test_")[2] for i in items]
+def names(items):
+    return {item.nodeid.partition("::")[2] for item in items}
 
 
-def test_the_sample_has_the_first_scenario_of_each_file_and_every_unit_test():
-    assert chosen("sample") == ["table[2]", "table[1]", "table[2]", "first"]
+@pytest.fixture
+def chosen(monkeypatch):
+    def choose(wanted, part=None):
+        monkeypatch.setattr(rotation, "part", part)
+        return names(compress(ITEMS, sampling.selected(ITEMS, wanted)))
+
+    return choose
 
 
-def test_the_rest_is_what_the_sample_left_out():
-    assert chosen("rest") == ["table[1]", "table[3]", "one", "long", "long", "second"]
+@pytest.mark.parametrize("part", [None, 0, 7])
+def test_the_sample_has_the_first_scenario_of_each_file_and_every_unit_test(chosen, part):
+    assert chosen("sample", part) == {"first", "table[1]", "table[2]", "first command", "script"}
 
 
-def test_without_a_choice_all_run():
-    assert len(chosen("all")) == len(ITEMS)
+def test_the_rest_is_what_the_sample_left_out(chosen):
+    assert chosen("rest") == names(ITEMS) - chosen("sample")
 
 
-def make_test(directory, failing, goal="test"):
-    """Runs `make test` with a pytest that only says how it was called, and fails for the folder `failing`."""
+def test_without_a_choice_all_run(chosen):
+    assert chosen("all", 0) == names(ITEMS)
+
+
+def test_five_parts_hold_all_of_the_rest_and_only_slow_tests_and_those_of_the_lab_take_turns(chosen):
+    parts = [chosen("rest", part) for part in range(rotation.PARTS)]
+    assert set.union(*parts) == chosen("rest")
+    assert set.intersection(*parts) == {"second", "second command", "stored", "listed", *needs.NEEDS}
+
+
+def test_a_slow_test_that_sweeps_by_itself_meets_all_its_cases(chosen):
+    met = {case for part, case in product(EVERY_PART, range(10)) if "slow" in chosen("rest", part) and rotation.includes(case)}
+    assert met == set(range(10))
+
+
+NEEDY = """
+import subprocess, pytest
+
+@pytest.fixture
+def compiler(needs_binaries): pass
+
+def test_plain(): pass
+def test_undeclared(): subprocess.run(["./go"])
+def test_by_fixture(compiler): subprocess.run(["./go"], check=True)
+
+@pytest.mark.sshd
+def test_missing(): pytest.skip("no server")
+"""
+
+
+def run_needy(folder, *options):
+    (folder / "test_needy.py").write_text(NEEDY)
+    (folder / "go").symlink_to("/bin/true")
+    environment = {"PYTHONPATH": os.pathsep.join(sys.path), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    command = [sys.executable, "-m", "pytest", "-p", "needs", "-p", "sampling", *options]
+    return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False).stdout
+
+
+@pytest.mark.parametrize("options", [(), ("-p", "xdist.plugin", "-n", "1", "--run", "sample")], ids=["bare", "as make test"])
+def test_the_first_tier_fails_an_undeclared_need_and_counts_what_it_left_out(tmp_path, options):
+    printed = run_needy(tmp_path, *options)
+    assert "test_undeclared uses go" in printed
+    *_, count, _, _, command, result = printed.splitlines()
+    assert count == "This run left out 2 tests:"
+    assert "make test-merge" in command
+    assert "1 failed, 1 passed" in result
+
+
+def test_the_second_tier_fails_a_test_whose_prerequisite_is_missing(tmp_path):
+    printed = run_needy(tmp_path, "--run", "rest", "--require-needs")
+    assert "A prerequisite is missing. Skipped: no server" in printed
+    assert "1 failed, 1 passed, 2 deselected" in printed
+
+
+def make_test(directory, failing, goal="test-merge"):
+    """Runs make with a pytest that only says how it was called, and fails for the folder `failing`."""
     (directory / "bin").mkdir()
     (directory / "bin" / "pytest").write_text(f'#!/bin/sh\necho "ran pytest $*"\ncase "$*" in *" {failing}") exit 1 ;; esac\n')
     (directory / "bin" / "pytest").chmod(0o755)
@@ -82,7 +137,7 @@ def make_test(directory, failing, goal="test"):
         (directory / "bin" / tool).write_text(f'#!/bin/sh\necho checked\n[ {tool} != "{failing}" ]\n')
         (directory / "bin" / tool).chmod(0o755)
     (directory / "Makefile").symlink_to(TESTS.parent / "Makefile")
-    command = ["make", *goal.split(), "BIN=bin", "STAMP=", "JOBS=2"]
+    command = ["make", *goal.split(), "BIN=bin", "STAMP=", "JOBS=2", "PYTHON=bin/python"]
     return subprocess.run(command, cwd=directory, env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, check=False)
 
 
@@ -97,19 +152,43 @@ def test_each_part_has_a_seed_and_all_parts_have_every_seed(monkeypatch, count):
     assert seen == set(range(count))
 
 
-@pytest.mark.parametrize(("goal", "part"), [("test", " --part 0"), ("test PART=3", " --part 3"), ("test-full", "")])
-def test_make_test_runs_every_kind_of_tests(tmp_path, goal, part):
+def runs_of_the_rest(result):
+    """Returns the further arguments of each run of the second tier."""
+    arguments = (line.partition("--run rest --require-needs")[2].split() for line in result.stdout.splitlines() if ": ran pytest " in line)
+    return sorted(" ".join(words) for words in arguments if words)
+
+
+@pytest.mark.parametrize(("goal", "part"), [("test-merge", " --part 0"), ("test-merge PART=3", " --part 3"), ("test-full", "")])
+def test_make_test_merge_runs_every_kind_of_tests(tmp_path, goal, part):
     result = make_test(tmp_path, "nothing", goal)
-    ran = sorted(
-        " ".join(line.partition("--durations-min=5")[2].split()) for line in result.stdout.splitlines() if ": ran pytest -q " in line
-    )
     models = f"-n 2 --dist worksteal{part}"
     integration = "-n 2 --dist loadfile --ignore tests/integration/lab tests/integration"
+    rest = ["-m core tests/e2e", integration, f"{models} tests/sim", f"{models} tests/tooling tests/unit", "tests/integration/lab"]
     assert result.returncode == 0
-    assert ran == ["-m core tests/e2e", integration, f"{models} tests/sim", f"{models} tests/tooling tests/unit", "tests/integration/lab"]
+    assert runs_of_the_rest(result) == rest
+    assert f"--run sample{part}\n" in result.stdout
+    assert result.stdout.count("ran pytest -q ") == len(rest) + 1
     assert "check-code: checked" in result.stdout
 
 
-@pytest.mark.parametrize("failing", ["mypy", "tests/unit", "tests/sim", "tests/integration", "tests/integration/lab", "tests/e2e"])
-def test_make_test_fails_with_any_of_its_parts(tmp_path, failing):
+def test_every_file_of_tests_is_in_a_folder_that_a_target_runs(tmp_path, pytestconfig):
+    merged = {word for run in runs_of_the_rest(make_test(tmp_path, "nothing")) for word in run.split()}
+    folders = {file.relative_to(TESTS).parts[0] for file in TESTS.rglob("test_*.py")}
+    assert {folder for folder in folders if f"tests/{folder}" not in merged} <= set(OWN_TARGETS)
+    assert pytestconfig.getini("testpaths") == ["tests"]
+
+
+@pytest.mark.binaries
+@pytest.mark.parametrize(("changed", "part"), [("README.md", "--part 3 "), ("hack/lab/lab", "")])
+def test_the_labs_own_tests_take_turns_unless_it_has_changed(tmp_path, changed, part):
+    git = "git -c user.name=test -c user.email=test@example.com"
+    script = f"git init; {git} commit --allow-empty -m 1; mkdir -p hack/lab; touch {changed}; git add .; {git} commit -m 2"
+    subprocess.run(["sh", "-ec", script], cwd=tmp_path, env={"PATH": os.environ["PATH"]}, check=True)
+    assert f"{part}tests/integration/lab" in runs_of_the_rest(make_test(tmp_path, "nothing", "test-merge PART=3"))
+
+
+@pytest.mark.parametrize(
+    "failing", ["mypy", "sample --part 0", "tests/unit", "tests/sim", "tests/integration", "tests/integration/lab", "tests/e2e"]
+)
+def test_make_test_merge_fails_with_any_of_its_parts(tmp_path, failing):
     assert make_test(tmp_path, failing).returncode != 0

@@ -18,7 +18,7 @@ TEST = 'package main\n\nimport "testing"\n\nfunc TestNothing(*testing.T) {}\n'
 
 
 @pytest.fixture
-def recipe(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Recipe:
+def recipe(needs_binaries: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Recipe:
     """Provides a module with one small command, in a temporary source tree and cache."""
     folder = tmp_path / "source" / "go" / "small" / "tool"
     folder.mkdir(parents=True)
@@ -78,6 +78,7 @@ def test_a_full_disk_is_one_clear_sentence(recipe: Recipe, monkeypatch: pytest.M
         builder.binary("tool")
 
 
+@pytest.mark.binaries
 def test_no_go_and_no_way_to_get_it_is_one_clear_sentence(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(toolchain, "CACHE", tmp_path)
     monkeypatch.setattr(shutil, "which", lambda *_args, **_kwargs: None)

@@ -26,7 +26,7 @@ def _source(folder: Path) -> Path:
     return folder
 
 
-@pytest.mark.parametrize("compression", ["none", "gzip", "zstd"])
+@pytest.mark.parametrize("compression", ["none", "gzip", pytest.param("zstd", marks=pytest.mark.binaries)])
 def test_the_same_files_give_the_same_layer(tmp_path: Path, blobs: Blobs, compression: str) -> None:
     first = layer(blobs, tree(_source(tmp_path / "a")), compression)
     time.sleep(0.01)  # other times, other inodes

@@ -12,7 +12,7 @@ from sealab.clusterimage import build, known, rough
 from sealab.errors import LabError
 from sealab.gobuild import build_key, recipe_of
 from sealab.paths import SOURCE
-from sealab.versions import KUBERNETES, PREVIOUS
+from sealab.versions import KUBERNETES, OLDER, PREVIOUS
 
 IMAGES = SOURCE / "images"
 SCRIPTS = sorted([*IMAGES.glob("*/scripts/*.sh"), SOURCE / "baseline" / "baseline.sh"])
@@ -37,7 +37,7 @@ def test_labels_name_scripts_that_exist(monkeypatch: pytest.MonkeyPatch) -> None
 
 
 def test_an_unknown_image_is_refused_with_what_there_is() -> None:
-    versions = (KUBERNETES, PREVIOUS, "v1.35.12", "v1.36.8", "v1.37.3", "v1.30.3", "v1.31.4", "v1.32.3")
+    versions = (KUBERNETES, PREVIOUS, "v1.35.12", "v1.36.8", "v1.37.3", *OLDER)
     listed = ", ".join([*(f"kubernetes:{version}" for version in versions), f"rough:{KUBERNETES}"])
     with pytest.raises(LabError, match=re.escape(listed)):
         build("kubernetes", "v1.0.0")
@@ -49,6 +49,7 @@ def test_an_unknown_command_is_refused() -> None:
         recipe_of(["kubelet"], "v1.2.3")
 
 
+@pytest.mark.binaries
 def test_the_key_of_a_build_is_stable_and_per_version() -> None:
     keys = [build_key(recipe_of(["kubelet"], version)) for version in (KUBERNETES, "v1.33.13", KUBERNETES)]
     assert keys[0] == keys[2] != keys[1]

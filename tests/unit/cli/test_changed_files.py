@@ -19,8 +19,6 @@ BEFORE = "kind: SealCluster\nspec:\n  images:\n  - {name: kubernetes, ref: 'kube
 AFTER = BEFORE.replace("v1.34.10", "v1.35.1")
 CHANGE = {0: {"ref": "kubernetes:v1.35.1"}}
 
-needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can become another user, or mount a file")
-
 
 @pytest.fixture
 def file():
@@ -43,7 +41,7 @@ def as_user(user):
         os.setgroups(groups)
 
 
-@needs_root
+@pytest.mark.privileged
 @pytest.mark.parametrize("folder_mode", [0o770, 0o550], ids=["open folder", "closed folder"])
 @pytest.mark.parametrize("user", [0, OWNER, COLLEAGUE])
 def test_a_file_keeps_its_owner_group_and_mode(file, user, folder_mode):
@@ -57,7 +55,7 @@ def test_a_file_keeps_its_owner_group_and_mode(file, user, folder_mode):
     assert list(file.parent.iterdir()) == [file]
 
 
-@needs_root
+@pytest.mark.privileged
 def test_a_file_that_is_mounted_alone_is_changed(file):
     mounted = file.with_name("mounted.yaml")
     mounted.touch()
@@ -83,7 +81,7 @@ def test_a_file_that_sops_has_signed_is_left_alone(file):
         change_images(file, CHANGE)
 
 
-@needs_root
+@pytest.mark.privileged
 def test_a_file_in_a_closed_folder_stays_whole_if_the_disk_has_no_room_for_its_end(file):
     file.parent.chmod(0o755)
     with small_disk(file.parent / "disk", "256k") as disk:

@@ -2,7 +2,6 @@
 
 import dataclasses
 import re
-import shutil
 import subprocess
 from collections.abc import Mapping
 from importlib import resources
@@ -12,7 +11,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from labkit.tools import SHELLCHECK
+from labkit.tools import SHELLCHECK, if_installed
 from sealcluster.core import ops
 from sealcluster.core.ports import Fence
 from sealcluster.host import scripts
@@ -123,7 +122,7 @@ def test_a_misspelt_variable_ends_a_job_before_its_command_runs(tmp_path):
     assert (tmp_path / "etc/kubernetes/kubelet.conf").read_text() == "server: old\n"
 
 
-@pytest.mark.parametrize("shell", [s for s in ("dash", "bash", "busybox sh") if shutil.which(s.split()[0])])
+@pytest.mark.parametrize("shell", ["sh", "bash", *if_installed("dash", "busybox sh")])
 def test_every_shell_can_parse_the_scripts(shell):
     for name in NAMES:
         if name not in BASH:

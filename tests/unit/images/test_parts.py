@@ -167,7 +167,7 @@ def test_the_bytes_of_a_part_never_change(store: ContentStore) -> None:
     assert [part.digest for part in cut(store, layer).parts] == ["10b1b672dae76282d9f696613a5b4099666cf5d3fadb98e4e50a804dce9f3b80"]
 
 
-@pytest.mark.parametrize("program", [["tar"], ["busybox", "tar"]], ids=["tar", "busybox"])
+@pytest.mark.parametrize("program", [["tar"], pytest.param(["busybox", "tar"], marks=pytest.mark.binaries)], ids=["tar", "busybox"])
 def test_hosts_can_unpack_parts(program: list[str], store: ContentStore, tmp_path: Path) -> None:
     if program[0] == "busybox":
         found = busybox()

@@ -1,14 +1,14 @@
 """The awk program that completes a kubeconfig on the host, under every awk of this machine."""
 
-import shutil
 import subprocess
 
 import pytest
 import yaml
 
+from labkit.tools import if_installed
 from sealcluster.core.kubeconfigs import COMPLETE_AWK, one_line
 
-AWKS = [command for command in (["mawk"], ["gawk", "--posix"], ["busybox", "awk"], ["awk"]) if shutil.which(command[0])]
+AWKS = [["awk"], *if_installed(["mawk"], ["gawk", "--posix"], ["busybox", "awk"])]
 FRESH = """\
 apiVersion: v1
 clusters:

@@ -61,6 +61,7 @@ def _agree(template: str, data: Mapping[str, object], ours: Mapping[str, str], g
         "{{ range 2 }}a{{ end }}",
     ],
 )
+@pytest.mark.binaries
 def test_agrees_with_go_on_rare_forms(template: str) -> None:
     (go,) = ask("goref", [{"template": template, "data": {}}])
     assert isinstance(go, dict)
@@ -68,6 +69,7 @@ def test_agrees_with_go_on_rare_forms(template: str) -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.binaries
 def test_agrees_with_go() -> None:
     cases: list[tuple[str, dict[str, object]]] = []
 

@@ -47,6 +47,7 @@ def _ours(constraint: str, version: str) -> str:
 
 
 @pytest.mark.thorough
+@pytest.mark.binaries
 def test_agrees_with_the_library() -> None:
     operators = ["", "=", "!=", ">", "<", ">=", "=>", "<=", "=<", "~", "~>", "^"]
     bases = ["0", "0.0", "0.0.0", "0.0.3", "0.2", "0.2.3", "1", "1.2", "1.2.3", "1.x", "1.2.x", "*", "1.x.3", "v1.2.3-rc.1", "1.2-rc.1"]

@@ -1,7 +1,6 @@
 """~/.ssh/config is read as OpenSSH reads it, with `ssh` and without."""
 
 import getpass
-import shutil
 
 import pytest
 
@@ -11,10 +10,9 @@ from sealcluster.ssh.user_config import HostConfig, host_config
 
 HOST = "Host m1\n  HostName 192.0.2.11\n  User ubuntu\n"
 M1 = HostConfig("192.0.2.11", "ubuntu")
-needs_ssh = pytest.mark.skipif(shutil.which("ssh") is None, reason="needs OpenSSH's client")
 
 
-@pytest.fixture(params=[pytest.param("with ssh", marks=needs_ssh), "without ssh"])
+@pytest.fixture(params=[pytest.param("with ssh", marks=pytest.mark.sshd), "without ssh"])
 def _both(request, monkeypatch):
     if request.param == "without ssh":
         monkeypatch.setenv("PATH", "")
@@ -76,7 +74,7 @@ def test_a_file_that_includes_itself_is_refused(read, tmp_path):
         read(f"Include {tmp_path}/config\n{HOST}")
 
 
-@needs_ssh
+@pytest.mark.sshd
 def test_a_byte_order_mark_never_leads_to_another_host(read, monkeypatch):
     content = f"Host nas\n  HostName 192.0.2.99\n{HOST}".encode("utf-8-sig")
     with pytest.raises(TerminalError, match="byte order mark"):
@@ -85,7 +83,7 @@ def test_a_byte_order_mark_never_leads_to_another_host(read, monkeypatch):
     assert read(content) == M1
 
 
-@needs_ssh
+@pytest.mark.sshd
 def test_a_file_that_ssh_takes_for_one_comment_is_refused(read):
     with pytest.raises(TerminalError, match="carriage returns"):
         read(f"# lab\n{HOST}".replace("\n", "\r"))
