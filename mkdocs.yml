@@ -85,6 +85,8 @@ nav:
   - Performance: performance.md
   - Exact rules:
     - Hosts: design/hosts.md
+    - Joins and moves: design/joins-and-moves.md
+    - Transfer of images: design/transfers.md
     - Operator: design/operator.md
     - Self-management: design/self-management.md
     - Registry and image cache: design/registry.md
@@ -94,7 +96,7 @@ nav:
     - Changes of add-ons: design/add-on-changes.md
     - Upgrades and rollouts: design/rollouts.md
     - Choice of versions: design/version-choice.md
-    - Kubelet and etcd settings: design/settings.md
+    - Settings of components: design/settings.md
     - Tests and repairs of hosts: design/repairs.md
     - Node fencing: design/fencing.md
     - Snapshots and restores: design/recovery.md

@@ -137,7 +137,7 @@ def fresh_home(home, key):
 
 def test_a_new_user_gets_a_cluster_by_command_by_kubectl_and_by_commit(here, reader, argocd):
     clone = reader.home / "sealcluster"
-    _manifest, with_operator, columns, with_command, _demo = (block.text for block in blocks(ROOT / "README.md"))
+    _make, _manifest, with_operator, columns, with_command = (block.text for block in blocks(ROOT / "README.md"))
     install, _, rest = with_operator.partition("\n")
     reader.type(install)
     reader.type(with_command)

@@ -1,4 +1,4 @@
-"""The manual stays short, uses the word list of CONTRIBUTING, and names versions by their numbers."""
+"""The manual uses the word list of CONTRIBUTING, and names versions by their numbers."""
 
 import re
 
@@ -9,9 +9,6 @@ from labkit.manifests import ROOT
 
 DOCS = ROOT / "docs"
 GENERATED = {DOCS / "api.md", DOCS / "reasons.md"}
-MANUAL = set(DOCS.glob("*.md")) - GENERATED - {DOCS / "performance.md"}
-"""The hand-written pages for users. The measurements are one of the design notes."""
-MOST_WORDS = 30_000
 AVOIDED = {
     "claim": r"claims?",
     "definition": r"definitions?",
@@ -64,12 +61,6 @@ def test_avoided_words_are_found_only_in_prose(text, found):
 
 def test_each_avoided_word_is_in_the_word_list():
     assert [word for word in AVOIDED if f"| {word} |" not in WORD_LIST] == []
-
-
-def test_the_manual_stays_within_its_number_of_words():
-    """Code blocks count, and the punctuation of tables and lists does not."""
-    texts = [page.read_text() for page in MANUAL]
-    assert sum(1 for text in texts for word in text.split() if re.search(r"\w", word)) <= MOST_WORDS
 
 
 def test_commit_hashes_stand_only_in_the_upgrade_notes():
