@@ -27,7 +27,7 @@ FOLDERS = {
 }
 COMMANDS = {
     "privileged": ("mount", "unshare", "nsenter", "chroot", "apt-get"),
-    "binaries": ("go", "gcc", "micromamba", "apt-cache", "git", "busybox", "zstd", "ip"),
+    "binaries": ("go", "micromamba", "apt-cache", "git", "busybox", "zstd", "ip"),
     "sshd": ("ssh-agent", "ssh-add"),
 }
 """Commands that show a need when a test starts them."""

@@ -3,6 +3,7 @@
 import asyncio
 import base64
 import os
+import platform
 import shutil
 import socket
 import time
@@ -15,7 +16,6 @@ from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import ManagedFile, Owner
 from sealcluster.core.needs import USUAL_COMMANDS
 from sealcluster.core.ops import Claim, File, PutFiles, WriteHosts
-from sealcluster.core.paths import PATH
 from sealcluster.core.ports import FactsQuery
 from sealcluster.host.adapter import SshHosts
 from sealcluster.render.static_pods import haproxy_files, lvscare_files
@@ -55,13 +55,13 @@ async def test_the_facts_of_a_bare_machine_have_its_identity_and_resources(m1):
     facts = await port.facts(ALL)
     assert facts.machine_id == "0123456789abcdef0123456789abcdef"
     assert facts.hostname == socket.gethostname()
-    assert facts.arch == "amd64"
+    assert facts.arch == {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()]
     assert facts.systemd == 252
     assert facts.cpus >= 1
     assert facts.memory_mib > 100
     assert facts.disks["/var/lib"].total >= facts.disks["/var/lib"].free > 0
     assert m1.server.port in facts.listening
-    assert facts.tools_missing == {tool for tool in USUAL_COMMANDS.split() if shutil.which(tool, path=PATH) is None}
+    assert facts.tools_missing == {tool for tool in USUAL_COMMANDS.split() if shutil.which(tool, path=m1.box.layout.path) is None}
     assert (facts.owner, facts.fence, facts.journal, facts.jobs, facts.parts) == (None, 0, {}, {}, frozenset())
     assert (facts.hosts_block, facts.etcd, facts.leftovers) == (None, None, ())
     assert abs(facts.skew) < 0.5

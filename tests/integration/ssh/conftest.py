@@ -16,7 +16,8 @@ async def server(tmp_path):
 
 @pytest.fixture
 async def pool():
-    pool = Pool(SshSettings(connect_timeout=5, login_timeout=5))
+    # On a busy machine, loopback would otherwise count as distant, and get spare shells.
+    pool = Pool(SshSettings(connect_timeout=5, login_timeout=5, distant=5))
     yield pool
     await pool.close()
 
