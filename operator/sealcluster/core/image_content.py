@@ -55,12 +55,14 @@ FILES = (
     # Calico and Cilium replace some of these with their own builds.
     Item("cri", f"{CNI_PLUGINS}/*", "cni/bin/*", PROGRAM_MODE),
     Item("cri", "/usr/bin/kubernetes-proxy-env", "scripts/proxy-env.sh", PROGRAM_MODE, compared=True),
+    Item("cri", "/usr/bin/kubernetes-wait-for-mounts", "scripts/wait-for-mounts.sh", PROGRAM_MODE, compared=True),
     Item("cri", "/etc/systemd/system/containerd.service", "etc/containerd.service", compared=True),
     Item("cri", CONTAINERD_FILE, f"{STATE}/config.written", 0o600),
     Item("cri", "/etc/containerd/certs.d/_default/hosts.toml"),
     Item("cri", "/etc/profile.d/zz-kubernetes-no-proxy.sh"),
     # An update of the images leaves the program of a running registry as it is.
     Item(REGISTRY_PART, "/usr/bin/registry", "cri/registry", PROGRAM_MODE),
+    Item(REGISTRY_PART, "/usr/bin/registry-wait-for-mounts", "scripts/wait-for-mounts.sh", PROGRAM_MODE),
     Item(REGISTRY_PART, "/etc/systemd/system/registry.service"),
     Item(REGISTRY_PART, "/etc/registry/registry_config.yml", "etc/registry_config.yml"),
     Item(REGISTRY_PART, "/etc/registry/registry_htpasswd"),

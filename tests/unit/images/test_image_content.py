@@ -11,6 +11,7 @@ from sealcluster.images.builtin.recipe import load_recipe, revisions
 pytestmark = pytest.mark.parametrize("revision", revisions())
 
 PLACES = {"$UNITS": "/etc/systemd/system", "$config/": "/etc/registry/", "$config": "/etc/containerd/config.toml", "$2": "_default"}
+FIRST_REVISION = {"scripts/wait-for-mounts.sh": 5}
 NOT_ALWAYS_THERE = "$drop_in"
 """It exists only while somebody's edits are in containerd's own file."""
 
@@ -29,8 +30,9 @@ def installed(recipe):
 
 def test_the_list_has_every_file_with_its_source(revision):
     found = set(installed(load_recipe(revision)))
-    assert {(part, target) for part, target, _, _ in found} == {(item.part, item.target) for item in FILES}
-    copies = {(item.part, item.target, item.mode, item.source) for item in FILES if item.source and not item.source.startswith(STATE)}
+    items = [item for item in FILES if revision >= FIRST_REVISION.get(item.source, 1)]
+    assert {(part, target) for part, target, _, _ in found} == {(item.part, item.target) for item in items}
+    copies = {(item.part, item.target, item.mode, item.source) for item in items if item.source and not item.source.startswith(STATE)}
     assert copies <= found
 
 

@@ -1,0 +1,152 @@
+#!/usr/bin/env bash
+# init-cri.sh REGISTRY_DOMAIN REGISTRY_PORT: installs and starts containerd. Idempotent.
+. ./common.sh
+
+domain=${1:-sealos.hub}
+port=${2:-5000}
+config=/etc/containerd/config.toml
+drop_in=/etc/containerd/conf.d/00-sealcluster.toml
+next=$STATE/containerd.next
+profile=cri-containerd.apparmor.d
+profiles=/sys/kernel/security/apparmor/profiles
+# In /run, because a reboot unloads the profile too.
+stale_profile=/run/sealcluster-stale-apparmor-profile
+
+# put_registry SOURCE NAME: adds the credentials of the cluster's registry to a hosts.toml.
+put_registry() {
+  local credentials
+  credentials=$(printf '%s' "${registryUsername:?}:${registryPassword:?}" | base64 -w 0)
+  cat "$ROOTFS/etc/$1" - <<EOF | put_text cri "/etc/containerd/certs.d/$2/hosts.toml" 0600
+  [host."http://$domain:$port".header]
+    Authorization = "Basic $credentials"
+EOF
+}
+
+# Prints what the cluster reaches without a proxy. kubeadm copies the list into the API server's pod once, so it has to
+# cover hosts that join later: therefore whole networks, and no addresses of hosts.
+direct_destinations() {
+  local networks
+  networks=$(ip -4 route show scope link | awk '$1 ~ /\// && $3 !~ /^(cni|flannel|cali|cilium)/ { printf ",%s", $1 }')
+  printf '%s' "localhost,127.0.0.1,$domain,${apiServerHost:-apiserver.cluster.local},.svc,.${dnsDomain:-cluster.local}"
+  printf '%s' ",${podSubnet:-},${serviceSubnet:-},${defaultVIP:-},10.0.0.0/8,172.16.0.0/12,192.168.0.0/16$networks"
+  printf '%s' "${podSubnetIPv6:+,$podSubnetIPv6}${serviceSubnetIPv6:+,$serviceSubnetIPv6}"
+}
+
+# can_overlay FOLDER: succeeds if overlayfs works on FOLDER's file system. It fails on top of another overlay.
+can_overlay() {
+  local probe result=1
+  probe=$(mktemp -d "$1/.probe-XXXXXX")
+  mkdir "$probe/lower" "$probe/upper" "$probe/work" "$probe/merged"
+  if mount -t overlay -o "lowerdir=$probe/lower,upperdir=$probe/upper,workdir=$probe/work" probe "$probe/merged"; then
+    umount "$probe/merged"
+    result=0
+  fi
+  rm -rf "$probe"
+  return $result
+}
+
+# Prints the image's configuration with the values that depend on the host.
+configuration() {
+  local root snapshotter=overlayfs restrict=false
+  root=$(sed -n 's/^root = "\(.*\)"$/\1/p' "$ROOTFS/etc/config.toml")
+  make_folder "${root:=/var/lib/containerd}"
+  if grep -q 'snapshotter = "auto"' "$ROOTFS/etc/config.toml" && ! can_overlay "$root"; then
+    log "overlayfs does not work on $root: using plain copies (snapshotter native)"
+    snapshotter=native
+  fi
+  # A container may have no permission to lower an OOM score.
+  if shared_kernel; then restrict=true; fi
+  sed -e "s/snapshotter = \"auto\"/snapshotter = \"$snapshotter\"/" \
+    -e "s/restrict_oom_score_adj = \"auto\"/restrict_oom_score_adj = $restrict/" "$ROOTFS/etc/config.toml"
+}
+
+# Succeeds if somebody has changed the configuration since this script wrote it, as installers of GPU runtimes do.
+edited() {
+  [ -f "$config" ] && [ -f "$STATE/config.written" ] && ! earlier_image &&
+    ! cmp -s "$config" "$STATE/config.written" && ! cmp -s "$config" "$STATE/config.new"
+}
+
+# Writes the files that containerd is to get into $next, where they can be checked.
+prepare_configuration() {
+  rm -rf "$next"
+  (umask 077 && mkdir -p "$next/conf.d" && : >"$STATE/config.new")
+  configuration >"$STATE/config.new"
+  if ! edited; then
+    cp "$STATE/config.new" "$next/config.toml"
+    return
+  fi
+  cp "$config" "$next/config.toml"
+  if [[ $("$ROOTFS/cri/bin/containerd" --version) == *\ v1.* ]]; then
+    # In containerd 1, a drop-in would replace the whole section of the CRI plugin, and with it the additions.
+    log "$config was edited and stays as it is; the image's version is $STATE/config.new"
+  else
+    log "$config was edited and stays; the image's settings are in $drop_in"
+    grep -v '^imports = ' "$STATE/config.new" >"$next/conf.d/${drop_in##*/}"
+    grep -q '^ *imports *=' "$config" || sed -i '1i imports = ["/etc/containerd/conf.d/*.toml"]' "$next/config.toml"
+  fi
+}
+
+put_configuration() {
+  if ! edited; then
+    put cri "$STATE/config.new" "$config" 0600
+    rm -f "$drop_in"
+    mv "$STATE/config.new" "$STATE/config.written"
+  elif [ -f "$next/conf.d/${drop_in##*/}" ]; then
+    put cri "$next/conf.d/${drop_in##*/}" "$drop_in" 0600
+    cmp -s "$next/config.toml" "$config" || put cri "$next/config.toml" "$config" 0600
+  fi
+}
+
+# containerd loads its AppArmor profile only if none of that name is loaded, so that of an earlier version would stay.
+note_stale_profile() {
+  if grep -qs "^$profile " "$profiles" && ! cmp -s "$ROOTFS/cri/bin/containerd" /usr/bin/containerd; then
+    touch "$stale_profile"
+  fi
+}
+
+# Unloading the profile would leave running containers unconfined. ctr has the same profile as containerd, and replaces
+# the loaded one in place when it defines a container and sees an empty list of profiles. The container never runs.
+reload_profile() {
+  local ctr=(/usr/bin/ctr --namespace sealcluster)
+  [ -e "$stale_profile" ] || return 0
+  if [ -n "$("${ctr[@]}" containers list --quiet)" ]; then "${ctr[@]}" containers delete apparmor; fi
+  # shellcheck disable=SC2016 # the inner shell expands them
+  unshare --mount sh -c 'mount --bind /dev/null "$0" && exec "$@"' "$profiles" \
+    "${ctr[@]}" containers create --rootfs --apparmor-default-profile "$profile" "$next" apparmor true ||
+    die "the AppArmor profile $profile of the earlier containerd cannot be replaced; reboot the host"
+  "${ctr[@]}" containers delete apparmor
+  "${ctr[@]}" namespaces remove sealcluster >/dev/null || log "containerd keeps the empty namespace sealcluster"
+  rm -f "$stale_profile"
+  log "reloaded the AppArmor profile $profile"
+}
+
+check_variables
+take_over
+# From here on there is something to clean, even if the check below fails.
+touch "$STATE/cri.files"
+trap 'rm -rf "$next"' EXIT
+prepare_configuration
+bash check-containerd.sh "$ROOTFS/cri/bin/containerd" "$STATE/config.new" "${config%/*}" "$next"
+note_stale_profile
+put_programs cri "$ROOTFS/cri/bin" /usr/bin
+put_programs cri "$ROOTFS/cni/bin" /opt/cni/bin
+put_registry hosts.toml _default
+put_registry hosts-registry.toml "$domain:$port"
+make_folder "${drop_in%/*}"
+put_configuration
+
+sed "s#@CLUSTER@#$(direct_destinations)#" "$ROOTFS/etc/no-proxy.sh" |
+  put_text cri /etc/profile.d/zz-kubernetes-no-proxy.sh 0644
+put cri "$ROOTFS/scripts/proxy-env.sh" /usr/bin/kubernetes-proxy-env 0755
+put cri "$ROOTFS/scripts/wait-for-mounts.sh" /usr/bin/kubernetes-wait-for-mounts 0755
+list_mount_records cri containerd kubelet
+
+# containerd creates these.
+for folder in /opt/containerd{,/bin,/lib}; do make_folder "$folder"; done
+put cri "$ROOTFS/etc/containerd.service" "$UNITS/containerd.service" 0644
+systemctl daemon-reload
+systemctl enable --quiet containerd.service
+systemctl restart containerd.service ||
+  die "containerd does not start: $(journalctl -u containerd.service -n 8 --no-pager -o cat)"
+reload_profile
+log "containerd runs"
