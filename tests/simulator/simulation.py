@@ -109,6 +109,9 @@ class Simulation:
         """Change the spec (a new generation). Adds machines to the network that do not exist yet."""
         generation = self.desired.generation + 1 if self.desired else 1
         self.desired = Desired(self.name, "default", generation, spec, **more)
+        wanted = set() if self.desired.deleting else {str(host.name) for host in spec.hosts}
+        for known in self.model.machines.values():
+            known.is_in_spec = known.name in wanted
         for host in spec.hosts:
             if self.model.network.at(str(host.address)) is None:
                 self.model.add(Machine(str(host.name), str(host.address)))

@@ -60,6 +60,19 @@ class Disk:
 
 
 @dataclass(frozen=True, slots=True)
+class MountFacts:
+    """Where the data of etcd, containerd, the kubelet, the registry and SealCluster are."""
+
+    directories: tuple[str, ...] = ()
+    """The data directories, both as they are configured and with their links resolved."""
+    mounted: Mapping[str, str] = field(default_factory=dict)
+    """By mount point at or above them, without ``/``: the directory of its file system that is mounted there.
+    For a bind mount, that is another one while the disk of its source is missing."""
+    ignored: tuple[str, ...] = ()
+    """The lines of `paths.IGNORED_MOUNTS`."""
+
+
+@dataclass(frozen=True, slots=True)
 class ManagedFile:
     """A file that we wrote: the recorded and the actual SHA-256 (hex). `actual` is None if the file is missing."""
 
@@ -301,6 +314,8 @@ class HostFacts:
     """containerd's refusal of the last test pod in the host's network, and of the last one with a network of its own."""
     unwritable: tuple[str, ...] = ()
     """Data directories on a file system that refuses writes."""
+    mounts: MountFacts = field(default_factory=MountFacts)
+    """Only observed with `FactsQuery.registry`, which is set for all hosts of the inventory."""
     registry_empty: bool = False
     """True if `FactsQuery.registry` has no container image."""
     pod_crashes: Mapping[str, str] = field(default_factory=dict)

@@ -35,6 +35,9 @@ ETCD_MANIFEST = "etcd.yaml"
 API_SERVER_FILES = "/etc/kubernetes/pki/api-server"
 """Directory with the files of `spec.apiServer`. API servers mount its parent anyway."""
 
+IGNORED_MOUNTS = "/etc/kubernetes/ignored-mounts"
+"""A person's list of the mount points that neither SealCluster nor the host's units wait for."""
+
 CLEANED = (
     *("/etc/kubernetes", "/etc/cni", "/var/lib/cni", "/var/lib/etcd", "/var/lib/kubelet", "/var/lib/calico", "/var/lib/kube-proxy"),
     *("/var/log/pods", "/var/log/containers", "/var/log/kubernetes", "/var/log/calico", "/run/flannel", "/run/calico", "/run/cilium"),

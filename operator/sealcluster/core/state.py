@@ -41,6 +41,7 @@ _ONLY_IF_SET = frozenset(
         "keeps_images",
         "protects_hosts",
         "bmcs",
+        "mounts",
         "outages",
         "power_request",
         "repair_request",
@@ -92,6 +93,8 @@ class InventoryEntry(Record):
     """Environment of the clean scripts, without secrets."""
     foreign: bool = False
     """True while the host runs what another tool has installed."""
+    mounts: Mapping[str, str] = field(default_factory=dict)
+    """The mounts that hold its data, as in `MountFacts.mounted`."""
 
     @property
     def drained_for_update(self) -> bool:
@@ -536,6 +539,11 @@ class StateRecord(Record):
         """A copy in which the host's entry has these values, unless the host has been removed meanwhile."""
         entry = self.inventory.get(name)
         return self if entry is None else self.with_host(replace(entry, **changes))
+
+    def with_mounts(self, mounts: Mapping[str, Mapping[str, str]]) -> StateRecord:
+        """A copy in which these hosts have these mounts, unless they have been removed meanwhile."""
+        changed = {name: replace(entry, mounts=mounts[name]) for name, entry in self.inventory.items() if name in mounts}
+        return replace(self, inventory={**self.inventory, **changed})
 
     def with_drained(self, name: str, why: str) -> StateRecord:
         """A copy in which the host is drained for this reason, or at work ("")."""

@@ -23,6 +23,7 @@ STATIC_PODS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-schedu
 class Part(Enum):
     """What has failed its test. Each part needs those before it, so the first one that fails is the cause."""
 
+    MOUNT = auto()
     DISK = auto()
     CLOCK = auto()
     UNIT = auto()

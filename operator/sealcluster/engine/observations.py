@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ipaddress
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
 from sealcluster.core.facts import HostFacts, NodeFacts
@@ -98,12 +98,15 @@ class Observation:
         """The symptoms that every observation has shown for `LASTING` seconds."""
         return tuple(symptom for symptom, since in (self.symptoms or {}).items() if self.facts_at - since >= LASTING)
 
-    def track_symptoms(self, now: float, at_once: Collection[Part] = ()) -> None:
+    def track_symptoms(self, now: float, at_once: Collection[Part] = (), of_mounts: Symptom | None = None) -> None:
         """Update `symptoms` from the facts that were observed at `now`. Those of the parts in `at_once` need not last.
 
         Nor need those of the first observation: a command may not look again, and a new operator must not call a sick host Ready.
+        `of_mounts` also counts for a host that does not seem to have joined, because its journal may be on the missing disk.
         """
-        found = symptoms(self.facts) if self.facts is not None and self._boot_and_join() is not None else ()
+        found: Iterable[Symptom] = symptoms(self.facts) if self.facts is not None and self._boot_and_join() is not None else ()
+        if of_mounts is not None:
+            found = (of_mounts, *found)
         former = self.symptoms
         self.symptoms = {each: float("-inf") if former is None or each.part in at_once else former.get(each, now) for each in found}
 

@@ -13,7 +13,8 @@ from sealcluster.core.api_server_files import check_text, is_on_hosts
 from sealcluster.core.errors import HostAnswers, SealError, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
-from sealcluster.core.host_view import BOOT_TIME
+from sealcluster.core.host_view import BOOT_TIME, HostView
+from sealcluster.core.mounts import mount_symptom
 from sealcluster.core.plan import CONNECT, Failure, Problem
 from sealcluster.core.ports import FactsQuery, Fence, HostPort, HostTarget
 from sealcluster.core.state import UNKNOWN_MACHINE
@@ -327,14 +328,19 @@ class Observer(Knowledge):
     def _track_health(self, name: str, observation: Observation, now: float, *, is_first_test: bool) -> None:
         """Update the host's symptoms. A host must pass a test pod after its drain, and all tests after a repair, before it counts as well."""
         is_treated = self.state.is_treated(name)
+        entry = self.state.inventory.get(name)
+        is_drained = entry is not None and bool(entry.drained)
+        of_mounts = mount_symptom(HostView(name, entry=entry, facts=observation.facts))
         if is_treated or self.network.conclusive:
-            observation.track_symptoms(now, tuple(Part))
+            observation.track_symptoms(now, tuple(Part), of_mounts)
         else:
-            observation.track_symptoms(now, (Part.POD,) if is_first_test else ())
+            at_once = [Part.POD] if is_first_test else []
+            if not is_drained:  # a disk that comes late in the reboot for an update must not end the command
+                at_once.append(Part.MOUNT)
+            observation.track_symptoms(now, at_once, of_mounts)
         lacks_agent = bool(observation.symptoms) and (not self.cluster.reachable or name in self.network_verdict().without_agent)
         observation.track_verdict(now, is_treated=is_treated, lacks_agent=lacks_agent)
-        entry = self.state.inventory.get(name)
-        if entry is not None and entry.drained:
+        if is_drained:
             observation.pod_tested_at = float("-inf")
 
     async def _catch_up(self, name: str, facts: HostFacts, host_key: str) -> None:

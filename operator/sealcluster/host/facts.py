@@ -20,6 +20,7 @@ from sealcluster.core.redact import whole_words
 from sealcluster.host import host_records, linux
 from sealcluster.host.etcd import parse_etcd
 from sealcluster.host.image_content import content_values, parse_content
+from sealcluster.host.mounts import parse_mounts
 from sealcluster.host.network_probe import parse_pod_probe, parse_probe, probe_lines
 from sealcluster.host.output import sections, text
 from sealcluster.host.scripts import Layout, program
@@ -163,6 +164,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         pod_failure=_refusal(texts.get("pod-failure", "")),
         pod_network_failure=_refusal(texts.get("pod-network-failure", "")),
         unwritable=tuple(printable(line, MAX_WORD) for line in lines("unwritable")[:4]),
+        mounts=parse_mounts(lines),
         registry_empty="registry-empty" in raw,
         pod_crashes=_crashes(query, lines),
         damaged_manifests=frozenset(f"{name}.yaml" for name, _ in query.static_pods if f"damaged-manifest {name}.yaml" in raw),

@@ -9,6 +9,7 @@ from sealcluster.api.status import HostState
 from sealcluster.core import paths
 from sealcluster.core.errors import JobFailed, TerminalError
 from sealcluster.core.host_view import UNTREATED, HostView
+from sealcluster.core.mounts import missing_mounts
 from sealcluster.core.ops import HealHost, Job, Reboot, RebuildRuntime
 from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
@@ -118,6 +119,8 @@ def _reason_to_refuse(view: ClusterView, name: str) -> str:
         return f"another tool has set {name} up; convert the cluster first"
     if host.set_aside:
         return f"{name} is in maintenance; end that first"
+    if missing := missing_mounts(host):
+        return f"{missing[0]} is not mounted on {name}; mount it first"
     return f"{name} does not answer over SSH; power cycle it" if host.facts is None and not host.booting else ""
 
 

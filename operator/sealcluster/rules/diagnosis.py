@@ -46,6 +46,9 @@ def _diagnose(view: ClusterView, host: HostView, true_time: float) -> Diagnosis 
     """Return the first cause on a host. One that is out of service, or that does not answer, is not judged."""
     if host.facts is None or not UPKEEP.allows(host):
         return None
+    # Our own work unmounts nothing, and the journal that shows the host's join may be on the missing disk.
+    if unmounted := next((symptom for symptom in host.symptoms if symptom.part is Part.MOUNT), None):
+        return Diagnosis(host.name, unmounted)
     found = own_symptoms(view, host)
     offset = view.clock_of(host) - true_time
     if abs(offset) > WRONG_CLOCK:

@@ -68,7 +68,7 @@ def repairable(view: ClusterView, host: HostView) -> list[Symptom]:
 def next_step(view: ClusterView, host: HostView, cause: Symptom, sick: list[str]) -> Action | Problem | None:
     """Return the host's next repair, or why a person is needed. `cause` is its diagnosis, and `sick` names all sick hosts."""
     assert host.facts is not None
-    if cause.part in (Part.DISK, Part.RESOLVER):  # a bad disk may not survive a reboot
+    if cause.part in (Part.MOUNT, Part.DISK, Part.RESOLVER):  # a bad disk may not survive a reboot
         return _needs_person(host, cause, "SealCluster does not repair that")
     symptom = next(iter(repairable(view, host)), None)
     # Drift repair starts a unit that somebody has stopped. A restarted kubelet would register a deleted Node again.

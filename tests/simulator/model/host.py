@@ -27,7 +27,7 @@ from sealcluster.rules.distribute_registry import COPY_JOB
 from sealcluster.rules.etcd.snapshots import TIMER_JOB
 from simulator.clock import VirtualClock
 from simulator.fake_store import content_of
-from simulator.model import foreign, helm, login, observe
+from simulator.model import data_disks, foreign, helm, login, observe
 from simulator.model.content_ops import unpack
 from simulator.model.execution import Execution, Failed
 from simulator.model.interpreter import carry_out
@@ -221,6 +221,8 @@ class ModelHost:
             harmless = not {FENCE, *of_store}.isdisjoint((job.step, other.key[0])) and not is_twice
             if not harmless and conflicts_with(type(job.op).__name__, other.kind):
                 self.model.violate(f"{machine.name}: {job.step} #{attempt} started while {other.key[0]} #{other.key[2]} runs")
+        if job.step != FENCE:
+            data_disks.judge_job(self.model, machine, type(job.op).__name__)
         flushed = not is_repeatable(job.op)
         run = JobRun(key, type(job.op).__name__)
         machine.jobs.runs[key] = run

@@ -16,6 +16,7 @@ from sealcluster.core.ops import OpenFirewall, SnapshotSchedule
 from sealcluster.core.paths import PROTECTION_MARK, RECORDS_COPY, SNAPSHOT_TIMER
 from sealcluster.core.ports import Credentials
 from simulator.model import etc_hosts
+from simulator.model.data_disks import AbsentDisk
 from simulator.model.files import FileSystem
 from simulator.model.jobs import JobTable
 from simulator.model.registry import Registry
@@ -131,6 +132,8 @@ class Machine:
     """True: /etc/hosts is rewritten at every boot, for example by cloud-init."""
     bridge: tuple[tuple[int, int], str] = ((0, 0), "")
     """Address of the pods' bridge, and the boot and era in which it was created."""
+    is_in_spec: bool = True
+    """False once a person has removed it from the spec, or has deleted the cluster."""
     destroyed: bool = False
     """True: it does not finish a reboot that is under way."""
     broken_reboots: bool = False
@@ -166,6 +169,8 @@ class Machine:
     """Factor for all durations."""
 
     files: FileSystem = field(default_factory=FileSystem)
+    mounts: dict[str, AbsentDisk | None] = field(default_factory=dict)
+    """Its disks for data, by mount point. None: it is mounted."""
     units: Units = field(default_factory=Units)
     store: dict[str, int] = field(default_factory=dict)
     """Content parts by sha256, with their size. The model keeps the bytes."""
@@ -388,6 +393,7 @@ class Machine:
         self.units.remove(SNAPSHOT_TIMER)
         self.files.remove(RECORDS_COPY)
         self.files.remove(PROTECTION_MARK)
+        self.mounts = {point: absent for point, absent in self.mounts.items() if absent is None}
         self.era += 1
 
     def reinstall(self) -> None:

@@ -10,7 +10,7 @@ from sealcluster.core.needs import USUAL, Needs
 from sealcluster.core.network_facts import NetworkProbe, NetworkQuery
 from sealcluster.core.paths import API_SERVER_FILES, PROTECTION_MARK
 from sealcluster.core.ports import FactsQuery
-from simulator.model import certificate_texts, etc_hosts, image_content, kubelet
+from simulator.model import certificate_texts, data_disks, etc_hosts, image_content, kubelet
 from simulator.model.control_plane import etcd_version
 from simulator.model.expiry import rotate_kubelet_certificate
 from simulator.model.file_ops import certificate_path
@@ -119,6 +119,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         pod_failure=refusals.get("pod", ""),
         pod_network_failure=refusals.get("network") or refusals.get("pod", ""),
         unwritable=tuple(path for path in DATA_DIRECTORIES if path in hardware.read_only),
+        mounts=data_disks.observe(machine, query.registry),
         registry_empty=bool(query.registry) and _lacks_images(machine, query.registry),
         pod_crashes=_pod_crashes(model, machine, query),
         damaged_manifests=machine.damaged_manifests() if query.static_pods else frozenset(),

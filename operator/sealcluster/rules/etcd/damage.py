@@ -3,6 +3,7 @@
 import re
 
 from sealcluster.core.host_view import HostView
+from sealcluster.core.mounts import missing_mounts
 from sealcluster.core.quorum import split_off
 from sealcluster.core.view import ClusterView
 
@@ -29,6 +30,8 @@ def damage_of(view: ClusterView, host: HostView) -> str:
     """Return the evidence that the data of the host's etcd member are damaged; empty if there is none."""
     facts = host.facts
     if facts is None or not host.was_control_plane or view.restoring or facts.unwritable:
+        return ""
+    if missing_mounts(host):  # its data may be intact on that disk
         return ""
     if facts.etcd is None:
         crash = facts.pod_crashes.get("etcd", "")

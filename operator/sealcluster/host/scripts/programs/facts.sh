@@ -1,7 +1,7 @@
 # Gathers facts about the host; leaves nothing changed. FILES are relative to /, and each WANT_ is 1 or empty.
 # Uses: base etcd shutdown firewall_state network_probe
 # Inputs: R N UNITS FILES DIRECTORIES PROBE NETWORK PORTS TOOLS MODULES WRITABLE WANT_ADDRESS WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
-# Uses: health
+# Uses: health mounts
 # Inputs: STATIC_PODS REGISTRY WANT_POD
 # Uses: image_content
 # Inputs: IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
@@ -211,6 +211,7 @@ if [ -n "$is_node" ]; then
 	[ -z "$STATIC_PODS" ] || test_static_pods "$STATIC_PODS"
 fi 2>/dev/null
 [ -z "$REGISTRY" ] || has_images "$R$REGISTRY/docker/registry/v2" || section registry-empty
+[ -z "$REGISTRY" ] || describe_mounts "$REGISTRY"
 
 if [ -n "$IMAGE_SETTINGS" ] && [ -n "$is_node" ]; then
 	describe_content "$IMAGE_SOURCES" "$IMAGE_TEXTS" "$IMAGE_SETTINGS" "$IMAGE_NAMES" "$IMAGE_MODULES" 2>/dev/null

@@ -1,0 +1,52 @@
+"""Parses what `describe_mounts` of mounts.sh prints."""
+
+import posixpath
+import re
+from collections.abc import Callable
+from typing import NamedTuple
+
+from sealcluster.core.facts import MountFacts
+from sealcluster.core.objects import printable
+
+MAX_LINES = 32
+MAX_PATH = 200
+"""Mounts end up in the state record, which a host must not inflate."""
+
+
+class _Mount(NamedTuple):
+    """The first fields of a line of /proc/self/mountinfo."""
+
+    id: str
+    parent: str
+    device: str
+    source: str
+    point: str
+
+
+def parse_mounts(lines: Callable[[str], list[str]]) -> MountFacts:
+    """Return the data directories and their mounts. `lines` returns those of a section."""
+    rows = (line.split(" ") for line in lines("mounts")[:MAX_LINES])
+    table = {row[0]: _Mount(*row) for row in rows if len(row) == len(_Mount._fields)}
+    disks = (mount for mount in table.values() if mount.point != "/" and not _is_bound_to_itself(mount, table.get(mount.parent)))
+    return MountFacts(
+        directories=tuple(sorted({_path(line) for line in lines("data-directories")[:MAX_LINES]})),
+        mounted={_unescaped(mount.point): _unescaped(mount.source) for mount in disks},
+        ignored=tuple(_path(line) for line in lines("ignored-mounts")[:MAX_LINES]),
+    )
+
+
+def _is_bound_to_itself(mount: _Mount, parent: _Mount | None) -> bool:
+    """Return True for a mount that shows what is there anyway. The kubelet may make one of its directory, which a reboot ends."""
+    if parent is None or parent.device != mount.device:
+        return False
+    below_parent = mount.point.removeprefix(parent.point.rstrip("/"))
+    return mount.source.rstrip("/") == parent.source.rstrip("/") + below_parent
+
+
+def _unescaped(field: str) -> str:
+    """Return the path in a field of mountinfo, which has octal escapes for spaces."""
+    return _path(re.sub(r"\\([0-7]{3})", lambda found: chr(int(found[1], 8)), field))
+
+
+def _path(text: str) -> str:
+    return printable(posixpath.normpath(text), MAX_PATH)
