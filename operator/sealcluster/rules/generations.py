@@ -16,6 +16,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.generation import Generation, new_manager
 from sealcluster.core.host_view import HostView
 from sealcluster.core.key_files import OBSERVED_FILES
+from sealcluster.core.mounts import missing_mounts
 from sealcluster.core.objects import short_list
 from sealcluster.core.plan import Hold, Problem
 from sealcluster.core.ports import PKI
@@ -242,6 +243,8 @@ def no_longer_claimed_hosts(view: ClusterView) -> list[HostView]:
     for host in view.hosts.values():
         if host.entry is None or host.entry.leaving or host.facts is None:
             continue
+        if missing_mounts(host):  # its owner file may be on that disk
+            continue
         if not view.owns(host) and host.name not in busy:
             unclaimed.append(host)
     return unclaimed
@@ -262,6 +265,8 @@ def hold_for_outdated_records(view: ClusterView, found: Sequence[str], unknown_k
 
     `found` is the result of `differences`. `unknown_keys` names, by host, the keys that the records lack.
     """
+    if _was_deleted_since(view):
+        return _hold_for_empty_control_plane(view)
     take_over_id = _take_over_id(view)
     texts = []
     if unknown_keys:
@@ -274,6 +279,27 @@ def hold_for_outdated_records(view: ClusterView, found: Sequence[str], unknown_k
     reason = Reason.PKI_INVALID if unknown_keys else Reason.RECORDS_OUTDATED
     problem = Problem(reason, "; ".join(texts), remedy=_take_over_remedy(view, take_over_id), cluster=True)
     return Hold(waits.for_person("the cluster to be taken over"), problem, take_over_id)
+
+
+def _hold_for_empty_control_plane(view: ClusterView) -> Hold:
+    """Return the hold for records of whose cluster no control-plane host has anything. A take-over needs such a host."""
+    names = short_list(sorted(host.name for host in no_longer_claimed_hosts(view)), _MAX_NAMES)
+    message = (
+        f"no control-plane host has this cluster any more: the records list machines that were reset, reverted or reinstalled ({names}); "
+        "nothing is changed"
+    )
+    if view.by_operator:
+        deletion = "set spec.deletionPolicy to Reset, delete the SealCluster, and create it again"
+    else:
+        deletion = f"sealcluster delete {view.name} --reset, then create it again"
+    remedy = (
+        "if they only lack a disk, mount it and reboot; "
+        "if the control plane has moved to other hosts, get their records: sealcluster recover --from-host ADDRESS; "
+        "to keep the cluster's objects, build it again from a backup: sealcluster recover BACKUP --identity FILE --rebuild; "
+        f"to start over, which erases the remaining hosts too: {deletion}"
+    )
+    problem = Problem(Reason.RECORDS_OUTDATED, message, remedy=remedy, cluster=True)
+    return Hold(waits.for_person("the cluster to be recovered or deleted"), problem)
 
 
 def _take_over_id(view: ClusterView) -> str:

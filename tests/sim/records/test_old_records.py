@@ -107,7 +107,7 @@ def test_the_records_of_a_cluster_that_was_deleted_since_claim_no_machine():
         sim.submit(sim.desired.spec, deleting=True)
         await sim.until(lambda _: False)  # until the operator has finished
         await bring_back(sim, backup, recovered=False)
-        assert "released machines that would join again (m1, w1)" in (await stopped(sim)).message
+        assert "machines that were reset, reverted or reinstalled (m1, w1)" in (await stopped(sim)).message
         assert sim.clean("m1", "w1") == []
 
     simulate(cluster("m1", "w1"), scenario)

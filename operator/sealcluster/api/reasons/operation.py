@@ -89,7 +89,8 @@ OPERATION: Mapping[Reason, Entry] = {
         TERMINAL,
         "The hosts have seen newer settings or hosts than the records hold, or another manager. SealCluster only takes snapshots of etcd.",
         "If another manager is the right one, delete this SealCluster with deletionPolicy Retain. Otherwise apply the newest manifest, "
-        "then run `sealcluster take-over`.",
+        "then run `sealcluster take-over`. If no control-plane host has the cluster any more, rebuild it from a backup, "
+        "or delete it with deletionPolicy Reset and create it again.",
     ),
     Reason.FENCED: for_cluster(
         C.READY,
