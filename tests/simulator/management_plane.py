@@ -95,6 +95,7 @@ class Plane:
         for host in spec.hosts:
             if self.model.network.at(str(host.address)) is None:
                 self.model.add(Machine(str(host.name), str(host.address)))
+        self.model.note_spec(spec)
         document = spec.model_dump(mode="json", by_alias=True, exclude_unset=True) | more
         self._apply(self.key, {"metadata": {"name": self.name}, "spec": document})
 

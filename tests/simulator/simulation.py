@@ -112,6 +112,7 @@ class Simulation:
         wanted = set() if self.desired.deleting else {str(host.name) for host in spec.hosts}
         for known in self.model.machines.values():
             known.is_in_spec = known.name in wanted
+        self.model.note_spec(spec)
         for host in spec.hosts:
             if self.model.network.at(str(host.address)) is None:
                 self.model.add(Machine(str(host.name), str(host.address)))

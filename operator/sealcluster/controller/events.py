@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from sealcluster.api import POWER_ANNOTATION
 from sealcluster.api.conditions import Reason
+from sealcluster.core.authorisation import Basis
 from sealcluster.core.plan import PhasePlan
 from sealcluster.core.requests import refusal_of
 from sealcluster.core.view import ClusterView
@@ -19,6 +20,7 @@ QUIET = 600.0
 """Seconds within which a problem that comes back is not reported again: a host that flaps causes one event."""
 MILESTONE = "PhaseFinished"
 CLEANED = "HostCleaned"
+AUTHORISED = "StepAuthorised"
 POWER = "HostPower"
 REPAIR = "HostRepair"
 UNPROVEN = "BmcNotProven"
@@ -73,7 +75,7 @@ class EventLog:
             found[reason, host, text] = Event(reason, text, warning=True)
         for host, text in differences(report.view).items():
             found[CLEANED, host] = Event(CLEANED, text, warning=False)
-        return found | _power_events(report.view) | _repair_events(report.view)
+        return found | _power_events(report.view) | _repair_events(report.view) | _authorisation_events(report)
 
     def _milestones(self, report: Report) -> list[Event]:
         plans = {name: plan for name, plan in report.plans.items() if report.phases[name].milestone}
@@ -89,6 +91,17 @@ class EventLog:
             found.append(Event(Reason.CLUSTER_READY.value, text, warning=False))
         self._ready = report.ready
         return found
+
+
+def _authorisation_events(report: Report) -> dict[Key, Event]:
+    """Return an event for each running step that cannot be undone. Retention is routine, so it is only logged."""
+    found: dict[Key, Event] = {}
+    for action in report.running.values():
+        given = action.authorisation
+        if given is not None and given.basis is not Basis.RETENTION:
+            text = f"{action.subject or action.host} (machine ID {given.machine_id}): SealCluster {given}"
+            found[AUTHORISED, given.machine_id, given.loss] = Event(AUTHORISED, text, warning=False)
+    return found
 
 
 def _power_events(view: ClusterView) -> dict[Key, Event]:

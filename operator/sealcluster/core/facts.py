@@ -11,6 +11,7 @@ from sealcluster.core.deliveries import Delivery
 from sealcluster.core.flag_check import Setting
 from sealcluster.core.generation import Generation
 from sealcluster.core.image_content import ContentFacts
+from sealcluster.core.journal_steps import MEMBERSHIP_JOBS, UNDO_JOIN_JOB
 from sealcluster.core.needs import Needs
 from sealcluster.core.network_facts import NetworkProbe, PodProbe
 from sealcluster.core.power import HeldUp
@@ -355,7 +356,9 @@ class HostFacts:
     """Snapshots of etcd on this host's disk, the newest first."""
 
     def done(self, step: str, digest: str | None = None) -> bool:
-        """True if the step's latest journal entry is ``done``, with this digest if one is given."""
+        """True if the step's latest journal entry is ``done``, with this digest if one is given, and it was not undone since."""
+        if step in MEMBERSHIP_JOBS and self.done(UNDO_JOIN_JOB) and self.after(UNDO_JOIN_JOB, step):
+            return False
         entry = self.journal.get(step)
         return entry is not None and entry.state == "done" and (digest is None or entry.digest == digest)
 

@@ -124,6 +124,11 @@ class HostView:
         return self.entry is not None and (self.spec is None or self.entry.leaving or self.is_control_plane != self.was_control_plane)
 
     @property
+    def departs(self) -> bool:
+        """True if the host leaves, and does not join again with the same name and role."""
+        return self.leaving and (self.spec is None or self.is_control_plane != self.was_control_plane)
+
+    @property
     def foreign(self) -> bool:
         """True for an adopted host until it is converted."""
         return self.entry is not None and self.entry.foreign

@@ -4,6 +4,8 @@ CLAIM_JOB = "claim"
 INIT_JOB = "kubeadm-init"
 JOIN_JOB = "kubeadm-join"
 RESET_JOB = "kubeadm-reset"
+UNDO_JOIN_JOB = "undo-join"
+"""The host has left the cluster in order to join again, and has kept its journal."""
 
 ROOTFS_PARTS_JOB = "rootfs-parts"
 """The root file system of the images was installed."""
@@ -29,5 +31,7 @@ MOVE_JOB = "move"
 HOST_PODS_JOB = "restart-host-pods"
 """The pods in the host's network were restarted."""
 
+MEMBERSHIP_JOBS = frozenset({INIT_JOB, JOIN_JOB, SETTINGS_JOB})
+"""The steps whose results `UNDO_JOIN_JOB` takes away."""
 NETWORK_CHANGING_JOBS = (INIT_JOB, JOIN_JOB, INIT_SCRIPT, SETTINGS_JOB, UPGRADE_JOB, MOVE_JOB, HOST_PODS_JOB)
 """After any of these, the host's part of the pod network has to prove itself again."""

@@ -6,6 +6,7 @@ from dataclasses import KW_ONLY, dataclass, replace
 from enum import Enum, auto
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.authorisation import Authorisation
 from sealcluster.core.permits import Input, Permit
 from sealcluster.core.waits import OWN_HOST, Awaited, Wait
 
@@ -92,6 +93,8 @@ class Action:
     """True if its host, or without a host the control plane, stays unhealthy until it has run."""
     details: tuple[str, ...] = ()
     """A line for each thing that it takes over, deletes or keeps. Only `Phase.preview` finds them out."""
+    authorisation: Authorisation | None = None
+    """What it may destroy. The executor refuses everything else that cannot be undone."""
 
     @property
     def awaited(self) -> Awaited | None:
@@ -105,6 +108,11 @@ class Action:
     def title(self) -> str:
         """Text for people, such as ``join the control plane``."""
         return self.type.title.format(subject=self.subject)
+
+    @property
+    def justification(self) -> str:
+        """Its reason and its authorisation, for people."""
+        return f"{self.why}; {self.authorisation}" if self.authorisation else self.why
 
     @property
     def disruptive(self) -> bool:

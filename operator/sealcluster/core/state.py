@@ -7,7 +7,7 @@ and contains no secrets.
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, is_dataclass, replace
 from enum import StrEnum
 from functools import cache
@@ -33,6 +33,7 @@ UNKNOWN_MACHINE = "unknown"
 _ONLY_IF_SET = frozenset(
     {
         "abandoned",
+        "allowed_rejoins",
         "application",
         "awaited_removal",
         "data",
@@ -44,6 +45,7 @@ _ONLY_IF_SET = frozenset(
         "mounts",
         "outages",
         "power_request",
+        "removal_requested",
         "repair_request",
         "repairs",
         "treatments",
@@ -82,7 +84,9 @@ class InventoryEntry(Record):
     moved_from: str = ""
     """Set from the start of a move to another node address until its end: the address by which etcd knows the host."""
     leaving: bool = False
-    """True once the removal has begun. The host is then drained and cleaned even if it returns to the spec."""
+    """True once the removal has begun. The host then leaves even if it returns to the spec."""
+    removal_requested: bool = False
+    """True if a person has asked for that removal. Otherwise a host of the spec only joins again, and keeps its data."""
     drained: str = ""
     """Why the host is away from work: MAINTENANCE, or for an update the boot ID that it had when its Node was drained. Empty: it is at work."""
     registry: bool = False
@@ -496,6 +500,8 @@ class StateRecord(Record):
     """By host."""
     repair_request: str = ""
     """The latest value of the annotation `repair` that was accepted."""
+    allowed_rejoins: tuple[str, ...] = ()
+    """Hosts whose Nodes were missing when a person asked for a repair or a restore, until they have one again."""
     from_backup: bool = False
     """True while this record, and the keys that are stored beside it, may be older than what the hosts have: `recover` wrote them, or a host has
     seen a higher fencing number or an unknown generation. Nothing is changed until a control-plane host has confirmed
@@ -575,6 +581,10 @@ class StateRecord(Record):
         """A copy in which the host's treatment has these values, unless the host has been removed meanwhile."""
         treatment = replace(self.treatments.get(name, Treatment()), **changes)
         return replace(self, treatments={**self.treatments, name: treatment}) if name in self.inventory else self
+
+    def with_allowed_rejoins(self, names: Iterable[str]) -> StateRecord:
+        """A copy in which exactly these hosts are allowed to join again, as far as they are in the inventory."""
+        return replace(self, allowed_rejoins=tuple(sorted(self.inventory.keys() & names)))
 
     def with_released(self, *names: str) -> StateRecord:
         """A copy that remembers that these hosts have left, because a restore of etcd may bring their Nodes back."""

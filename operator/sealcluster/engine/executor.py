@@ -15,12 +15,14 @@ from weakref import WeakValueDictionary
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import retried, worded
+from sealcluster.core.authorisation import Loss, reason_to_refuse
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import Fenced, JobFailed, StateConflict, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts, JobFacts, JournalEntry, Snapshot
 from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation
-from sealcluster.core.ops import OWN_FAILURE, PIECE, File, Job, JobResult, Pieces, PutFiles
+from sealcluster.core.ops import OWN_FAILURE, PIECE, EtcdMember, File, Job, JobResult, Pieces, PutFiles, loss_of
+from sealcluster.core.plan import Action
 from sealcluster.core.ports import PKI, Backups, FactsQuery, Fence, Management, PartFiles, Progress, Records, Workload
 from sealcluster.core.ports.power import BmcTarget, Power, System
 from sealcluster.core.state import StateRecord
@@ -70,15 +72,17 @@ class Executor:
         self._sending: WeakValueDictionary[tuple[str, str], asyncio.Lock] = WeakValueDictionary()
         self._hashing = asyncio.Lock()
         self._plan: ClusterView | None = None
+        self._action: Action | None = None
         self._fenced_hosts: set[str] = set()
         self._steps_run: set[tuple[str, str]] = set()
         self.returned: dict[str, ReturnedFacts] = {}
         """What the last job of this executor's action has observed, by host."""
 
-    def for_plan(self, view: ClusterView) -> Executor:
+    def for_plan(self, view: ClusterView, action: Action) -> Executor:
         """Return the executor for one action that was planned on this view. Newer observations may exist."""
         own = copy.copy(self)  # they share the counter of attempts and the pieces
         own._plan = view
+        own._action = action
         own._fenced_hosts = set()
         own._steps_run = set()
         own.returned = {}
@@ -121,6 +125,8 @@ class Executor:
 
     async def _run(self, host: str, job: Job, fence: Fence, reason: Reason, query: FactsQuery | None = None) -> JobResult:
         """Run a job under this fencing number, or attach to its running attempt. Raises JobFailed if it fails."""
+        if loss := loss_of(job.op):
+            self._demand_authorisation(loss, self._affected_machine(host, job), host)
         facts = self._observer.facts.get(host)
         running = self._planned_attempt(host, job) or (facts.jobs.get(job.step) if facts else None)
         self._steps_run.add((host, job.step))
@@ -143,6 +149,23 @@ class Executor:
         if result.rc != 0:
             raise _job_error(host, job, result, reason)
         return result
+
+    def _affected_machine(self, host: str, job: Job) -> str | None:
+        """Return the ID of the machine that loses something by this job, by the newest knowledge. None if that is unknown."""
+        if isinstance(job.op, EtcdMember):  # it runs on another host than the member's, which may be lost
+            entry = self._state_store.state.inventory.get(self._action.subject) if self._action else None
+            return entry.machine_id if entry else None
+        facts = self._observer.facts.get(host)
+        if facts is None:
+            raise TransientError(f"running {job.step} on {host}: it does not answer", reason=Reason.HOST_UNREACHABLE, host=host)
+        return facts.machine_id
+
+    def _demand_authorisation(self, loss: Loss, machine_id: str | None, host: str | None = None) -> None:
+        """Raise TerminalError unless the action was planned with an authorisation for this loss on this machine."""
+        authorisation = self._action.authorisation if self._action else None
+        if refusal := reason_to_refuse(authorisation, loss, machine_id):
+            text = f"{host or 'the S3 store'}: a step that {loss} is refused, because {refusal}"
+            raise TerminalError(text, reason=Reason.INTERNAL_ERROR, host=host, remedy="nothing was deleted; report this if it lasts")
 
     async def _fence_before_first_change(self, host: str) -> None:
         """Fence off an older operator before our first change on a host, and check that the plan still holds there.
@@ -312,6 +335,7 @@ class Executor:
         await observer.observe_backups()
 
     async def delete_backups(self, names: Sequence[str]) -> None:
+        self._demand_authorisation(Loss.BACKUPS, "")
         target = await self._observer.backup_store.target(self._observer.desired, self._state_store.state.cluster_id)
         await self._backups.delete(target, names)
         await self._observer.observe_backups()

@@ -47,7 +47,12 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
         pod=_is_pod_test_due(known, host, has_network=network is not None),
         etcd=has_etcd,
         certificates=in_inventory and host.is_control_plane,
-        probe=(*_control_plane_targets(known, host), *_joining_targets(known, host), *_endpoint_targets(known, host)),
+        probe=(
+            *_control_plane_targets(known, host),
+            *_joining_targets(known, host),
+            *_endpoint_targets(known, host),
+            *_registry_targets(known, host),
+        ),
         balancers=balancer_targets(spec) if has_balancer else (),
         network=network,
         ports=() if in_inventory else checked_ports(spec),
@@ -88,13 +93,13 @@ def _unusual_needs(known: Knowledge) -> Needs:
 
 
 def _control_plane_targets(known: Knowledge, host: HostView) -> list[tuple[str, int]]:
-    """Return the addresses and ports of the control plane that this host must reach to join; none if it has joined.
+    """Return the addresses and ports of the control plane that this host must reach to join; none if it has its Node.
 
     Thousands of hosts may ask, so this looks at the serving hosts only.
     """
-    facts = known.observations[host.name].facts
-    is_unjoined = facts is not None and not _has_joined(facts)
-    joins = host.entry is None or is_unjoined
+    seen = known.observations[host.name]
+    is_unjoined = seen.facts is not None and not _has_joined(seen.facts)
+    joins = host.entry is None or is_unjoined or seen.node_missing or seen.node_replaced
     if host.spec is None or host.leaving:
         return []
     if not joins or not known.state.init.initialized:
@@ -109,6 +114,15 @@ def _control_plane_targets(known: Knowledge, host: HostView) -> list[tuple[str, 
         if address := _node_ip(known, spec):
             targets.extend((address, port) for port in ports)
     return targets
+
+
+def _registry_targets(known: Knowledge, host: HostView) -> list[tuple[str, int]]:
+    """Return the addresses and ports of the running registries, if this host is sick and may need its images again."""
+    if not known.state.is_treated(host.name):
+        return []
+    serving = {name for name, facts in known.facts.items() if facts.units.get("registry") == "active"}
+    spec = known.desired.spec
+    return [(_node_ip(known, other), int(spec.registry.port)) for other in spec.hosts if other.name in serving]
 
 
 def _node_ip(known: Knowledge, spec: Host) -> str:

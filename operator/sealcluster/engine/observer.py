@@ -251,9 +251,7 @@ class Observer(Knowledge):
         now = monotonic()
         spec = self.host_spec(name)
         entry = self.state.inventory.get(name)
-        if entry is None:
-            self.drained.discard(name)
-            self.differences.pop(name, None)
+        self._forget_removal(name)
         if spec is None and entry is None:
             self.observations.pop(name, None)
             return
@@ -342,6 +340,14 @@ class Observer(Knowledge):
         observation.track_verdict(now, is_treated=is_treated, lacks_agent=lacks_agent)
         if is_drained:
             observation.pod_tested_at = float("-inf")
+
+    def _forget_removal(self, name: str) -> None:
+        """Forget what was noted during the host's removal, once it is released or joins again."""
+        entry = self.state.inventory.get(name)
+        if entry is None or not entry.leaving:
+            self.drained.discard(name)
+        if entry is None:
+            self.differences.pop(name, None)
 
     async def _catch_up(self, name: str, facts: HostFacts, host_key: str) -> None:
         """Record what a host of ours shows and recovered records lack: its fencing number and its identity."""

@@ -211,7 +211,7 @@ class Scheduler:
 
         The action has ended only after that observation. Other actions do not wait for it.
         """
-        executor = self.executor.for_plan(view)
+        executor = self.executor.for_plan(view, action)
         await self._carry_out(executor, view, action)
         if self.fenced is None:
             await self.refresh_after((action,), executor.returned)
@@ -220,7 +220,7 @@ class Scheduler:
         """Let the action's phase apply it within its budget, and record the result."""
         phase = self.planner.phases[action.phase]
         log_context = {"cluster": view.name, "host": action.host, "phase": action.phase}
-        log.info("%s: %s", phase.title, action.title, extra={**log_context, "why": action.why})
+        log.info("%s: %s", phase.title, action.title, extra={**log_context, "why": action.justification})
         try:
             async with self.observer.budgets.of(action):
                 await phase.apply(self._context(executor, action, view), view, action)

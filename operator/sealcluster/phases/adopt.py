@@ -35,7 +35,7 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.conversion import prepare
 from sealcluster.render.foreign_cluster import with_edits
 from sealcluster.render.yaml_writer import dump
-from sealcluster.rules import waits
+from sealcluster.rules import authorisations, waits
 from sealcluster.rules.adoption.conversion import PREPARE_JOB, needs_preparation, obstacles, reason_not_to_prepare, replacement_problems
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster, refusal
 from sealcluster.rules.disruption import max_unavailable
@@ -86,7 +86,8 @@ class Adopt(Phase):
         """Plan the adoption of all hosts in one action, which waits until they all answer."""
         unreachable = [host.name for host in view.desired if host.facts is None]
         waiting_for = waits.answer(unreachable[0]) if unreachable else None
-        action = Action(self.name, ADOPT, why="spec.adopt asks for it", waiting_for=waiting_for)
+        retention = authorisations.to_prune_snapshots(view, view.control_plane[0]) if view.control_plane else None
+        action = Action(self.name, ADOPT, why="spec.adopt asks for it", waiting_for=waiting_for, authorisation=retention)
         return PhasePlan((action,), total=len(view.desired))
 
     def _host_actions(self, view: ClusterView) -> Iterator[Action]:

@@ -15,6 +15,7 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports import Records
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules import authorisations
 from sealcluster.rules.etcd.backups import NextBackup, next_backup, outdated_backups
 from sealcluster.rules.etcd.snapshots import has_failed_snapshot, keys_awaiting_backup, keys_awaiting_snapshot
 from sealcluster.rules.generations import keys_digest
@@ -57,7 +58,8 @@ class StoreBackups(Phase):
         if backup is not None and self._may_save_now(view):
             return PhasePlan((Action(self.name, SAVE, why=backup.why, subject=backup.host, housekeeping=True),))
         if outdated_backups(view):
-            return PhasePlan((Action(self.name, DELETE, why="there are newer ones", housekeeping=True),))
+            retention = authorisations.to_prune_backups(view)
+            return PhasePlan((Action(self.name, DELETE, why="there are newer ones", housekeeping=True, authorisation=retention),))
         return PhasePlan()
 
     def _may_save_now(self, view: ClusterView) -> bool:

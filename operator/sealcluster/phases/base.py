@@ -26,7 +26,8 @@ from sealcluster.core.view import ClusterView
 class Executor(Protocol):
     """The only way for a phase to change anything.
 
-    It keeps the journal, checks the fencing number, and stops when the action is cancelled.
+    It keeps the journal, checks the fencing number, and stops when the action is cancelled. It refuses what cannot be
+    undone, unless `Action.authorisation` covers it.
     """
 
     async def run(self, host: str, job: Job, *, reason: Reason, ends_action: bool = False) -> JobResult:
@@ -153,7 +154,7 @@ class Phase(ABC):
     parallel_jobs: ClassVar[frozenset[str]] = frozenset()
     """Journal steps of its jobs that may run beside others on the host."""
     background_jobs: ClassVar[frozenset[str]] = frozenset()
-    """Journal steps of its jobs that only add to the host's store.
+    """Journal steps of its jobs that only read, or add to the host's store.
 
     Nothing waits for them, not even an exclusive job.
     """

@@ -5,7 +5,7 @@ Each runs once, in this order.
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.host_view import HostView
-from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, INIT_SCRIPT, RESET_JOB
+from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, INIT_SCRIPT, RESET_JOB, UNDO_JOIN_JOB
 from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
@@ -62,7 +62,8 @@ class Bootstrap(Phase):
 def _next_script(view: ClusterView, host: HostView) -> str:
     """Return the name of the first script that has not run on a host that is not bootstrapped."""
     revision = view.updates.revision(host)
-    if CHECK in revision.scripts and not host.done(CHECK, revision.script(CHECK)):
+    is_new = not host.done(UNDO_JOIN_JOB)  # the check of a sealos image refuses a host that has its containerd
+    if is_new and CHECK in revision.scripts and not host.done(CHECK, revision.script(CHECK)):
         return CHECK
     if INIT_CRI in revision.scripts and not script_ran(view, host, INIT_CRI):
         return INIT_CRI

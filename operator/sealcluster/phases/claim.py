@@ -80,7 +80,8 @@ async def _update_entry(context: Context, view: ClusterView, host: HostView) -> 
 
 async def _claim(context: Context, view: ClusterView, host: HostView) -> None:
     """Write the inventory entry by compare-and-swap, then the owner file."""
-    entry = replace(new_entry(view, host), leaving=_is_back_after_loss(view, host))
+    is_back = _is_back_after_loss(view, host)
+    entry = replace(new_entry(view, host), leaving=is_back, removal_requested=is_back and _was_released(view, host))
     if view.state.inventory.get(host.name) != entry:
         await context.executor.update_state(lambda state: with_entry(view, state, entry))
     cluster_id = view.state.cluster_id
@@ -97,10 +98,16 @@ def _is_claimed(view: ClusterView, host: HostView) -> bool:
     return view.owns(host) and host.entry is not None
 
 
+def _was_released(view: ClusterView, host: HostView) -> bool:
+    """Return True if the records say that a person has removed this machine. A missing entry alone may mean that they are old."""
+    owner = host.facts.owner if host.facts else None
+    return owner is not None and owner.name in view.state.released
+
+
 def _is_back_after_loss(view: ClusterView, host: HostView) -> bool:
     """Return True for a host that was acknowledged as lost and is back.
 
-    It has joined once and was removed from the cluster since, so it is cleaned first.
+    It has joined once and was removed from the cluster since, so it leaves first.
     """
     has_no_node = view.initialized and view.cluster.reachable and view.node(host) is None
     if not has_no_node or host.entry is not None:

@@ -93,9 +93,7 @@ class DriftRepair(Phase):
             yield self._restore_action(host, missing, without_etcd)
         if edits := working_edits(view, host):
             yield Action(self.name, KEEP, host.name, why=f"edited: {', '.join(name for name, _ in edits)}")
-        stopped = stopped_units(view, host)
-        # A restarted kubelet would register a deleted Node again, with another pod network.
-        if stopped and not host.node_missing:
+        if stopped := _units_to_start(view, host):
             yield Action(self.name, START, host.name, why=f"stopped: {', '.join(stopped)}")
         if changed := changed_files(view, host):
             yield Action(self.name, REWRITE, host.name, why=f"{len(changed)} changed")
@@ -146,7 +144,7 @@ class DriftRepair(Phase):
         """Run the job of one repair."""
         host = view.hosts[action.host]
         if action.type is START:
-            units = stopped_units(view, host)
+            units = _units_to_start(view, host)
             job = Job("start-units", digest(*units), StartUnits(units), timeout=120)
         elif action.type is RESTORE:
             missing = restorable_manifests(view, host)
@@ -215,3 +213,8 @@ def _pod_is_healthy(view: ClusterView, host: HostView, manifest: str) -> bool:
     if manifest == ETCD_MANIFEST:
         return host.facts.etcd is not None and host.facts.etcd.healthy
     return PORTS[manifest] in host.facts.listening
+
+
+def _units_to_start(view: ClusterView, host: HostView) -> tuple[str, ...]:
+    """Return the stopped units, except a kubelet that would register a deleted Node again, with another pod network."""
+    return tuple(unit for unit in stopped_units(view, host) if unit != "kubelet" or not host.node_missing)

@@ -50,7 +50,7 @@ from sealcluster.phases.steps.after_restore import (
 )
 from sealcluster.phases.steps.etcd_lock import add_or_promote
 from sealcluster.phases.steps.requests import record_refusal
-from sealcluster.rules import waits
+from sealcluster.rules import authorisations, waits
 from sealcluster.rules.etcd.after_restore import hosts_with_former_addresses, next_refresh, pending_after_restore
 from sealcluster.rules.etcd.restore import (
     PREPARE_JOB,
@@ -80,7 +80,7 @@ from sealcluster.rules.etcd.restore_checks import (
     restore_from_outside,
     second_cluster_problems,
 )
-from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, out_of_reach
+from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, out_of_reach, request_to_remove
 from sealcluster.rules.names import ETCD_RESTORE, PULL_IMAGES, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.node_addresses import at_rest, cannot_stay
 from sealcluster.rules.requests import REFUSE, reason_for_final_refusal, refuse, remedy_after_refusal, requested
@@ -245,7 +245,11 @@ def _action(
     """Return an action of this phase. All members of etcd are observed while it waits."""
     watch = tuple(member.name for member in members(view))
     job = _JOBS.get(kind, "")
-    return Action(ETCD_RESTORE, kind, host, why=why, waiting_for=waiting_for, subject=subject, watch=watch, job=job)
+    action = Action(ETCD_RESTORE, kind, host, why=why, waiting_for=waiting_for, subject=subject, watch=watch, job=job)
+    if kind not in (RESTORE, START) or host not in view.hosts:
+        return action
+    authorise = authorisations.to_restore if kind is RESTORE else authorisations.to_set_data_aside
+    return replace(action, authorisation=authorise(view, view.hosts[host]))
 
 
 def _plan_idle(view: ClusterView) -> PhasePlan:
@@ -513,7 +517,7 @@ def _record_replacement(view: ClusterView, state: StateRecord) -> StateRecord:
     for host in control_plane_on_record(view):
         keeps_old_data = host.leaving and host.name != source_name
         if keeps_old_data:
-            state = state.with_changed_host(host.name, leaving=True)
+            state = state.with_changed_host(host.name, leaving=True, removal_requested=bool(request_to_remove(view, host)))
     return replace(state, restore=replace(state.restore, replacing=True))
 
 

@@ -20,7 +20,7 @@ from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
-from sealcluster.rules import waits
+from sealcluster.rules import authorisations, waits
 from sealcluster.rules.etcd.data_identity import recorded_data
 from sealcluster.rules.etcd.restore import parse_request, snapshot_of
 from sealcluster.rules.etcd.safeguards import (
@@ -105,12 +105,13 @@ class EtcdSnapshots(Phase):
     def closing(self, view: ClusterView) -> tuple[Action, ...]:
         """Plan the safeguards that a command leaves behind, because the hosts must go on by themselves after it."""
         why = "nothing runs between commands"
-        return tuple(self._safeguards_action(SET_SAFEGUARDS, host, why=why) for host in hosts_needing_safeguards(view))
+        actions = (self._safeguards_action(SET_SAFEGUARDS, host, why=why) for host in hosts_needing_safeguards(view))
+        return tuple(_with_retention(view, action) for action in actions)
 
     def _first_snapshot(self, view: ClusterView, name: str, *, why: str) -> Action:
         """Return the action that takes a snapshot for which Ready waits. It does not wait for its turn."""
         step = _job(view, view.hosts[name]).step
-        return Action(self.name, TAKE_FIRST, name, why=why, job=step, parallel=QUEUE)
+        return _with_retention(view, Action(self.name, TAKE_FIRST, name, why=why, job=step, parallel=QUEUE))
 
     def _snapshots_in_turn(self, view: ClusterView, due: Mapping[str, str]) -> Iterator[Action]:
         """Yield an action for each host in `due`, which has the reasons by host. All but one of them wait."""
@@ -118,7 +119,8 @@ class EtcdSnapshots(Phase):
         for name, why in due.items():
             wait = self._reason_to_await_turn(name, turn)
             step = _job(view, view.hosts[name]).step
-            yield Action(self.name, TAKE, name, why=why, waiting_for=wait, job=step, parallel=QUEUE, housekeeping=True)
+            action = Action(self.name, TAKE, name, why=why, waiting_for=wait, job=step, parallel=QUEUE, housekeeping=True)
+            yield _with_retention(view, action)
 
     def _whose_turn(self, view: ClusterView, due: Collection[str]) -> str | None:
         """Return the name of the host that takes a snapshot now, else of the first that can, or None if none can."""
@@ -164,6 +166,11 @@ class EtcdSnapshots(Phase):
         if open_request(view, host):
             await context.executor.update_state(lambda state: _with_request(view, state))
         await context.executor.run(action.host, _job(view, host), reason=Reason.SNAPSHOT_FAILED)
+
+
+def _with_retention(view: ClusterView, action: Action) -> Action:
+    """Return the action with the authorisation to delete its host's old snapshots, now or by the timer."""
+    return replace(action, authorisation=authorisations.to_prune_snapshots(view, view.hosts[action.host]))
 
 
 def _due_snapshots(view: ClusterView) -> dict[str, str]:

@@ -23,7 +23,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.render.kubeadm.documents import patches_directory, render_init
-from sealcluster.rules import waits
+from sealcluster.rules import authorisations, waits
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.certificates import certificates_ready
 from sealcluster.rules.host_removal import ours
@@ -76,13 +76,14 @@ class InitControlPlane(Phase):
             return Action(self.name, RECORD, host.name, why=why, waiting_for=waiting_for, watch=(host.name,))
         if host.leaving:  # an attempt that runs may end and be recorded, but no new one begins there
             return None
+        init = Action(self.name, KUBEADM_INIT, host.name, why=WHY, job=INIT_JOB, authorisation=authorisations.to_restore(view, host))
         if running_job(host, INIT_JOB):
-            return Action(self.name, KUBEADM_INIT, host.name, why=WHY, job=INIT_JOB)
+            return init
         if _must_reset(view, host):
             why = "kubeadm init failed or was interrupted"
-            return Action(self.name, RESET, host.name, why=why, job=RESET_JOB, undoes=self.key(host.name, KUBEADM_INIT))
-        waiting_for = self._waiting_for(view, host)
-        return Action(self.name, KUBEADM_INIT, host.name, why=WHY, waiting_for=waiting_for, job=INIT_JOB)
+            given = authorisations.to_undo_attempt(view, host)
+            return Action(self.name, RESET, host.name, why=why, job=RESET_JOB, undoes=init.key, authorisation=given)
+        return replace(init, waiting_for=self._waiting_for(view, host))
 
     @staticmethod
     def _waiting_for(view: ClusterView, host: HostView) -> Wait | None:

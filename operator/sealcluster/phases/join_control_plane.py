@@ -17,7 +17,7 @@ from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.etcd_lock import ensure_no_etcd_job, etcd_lock, remove_member
 from sealcluster.phases.steps.join import RESET, join, reset
-from sealcluster.rules import waits
+from sealcluster.rules import authorisations, waits
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.certificates import certificates_ready
 from sealcluster.rules.encryption import key_file_to_copy
@@ -145,9 +145,10 @@ class JoinControlPlane(Phase):
             return replace(action, job=JOIN_JOB)
         failed_join = self.key(host.name, JOIN)
         if kind is RESET:
-            return replace(action, job=RESET_JOB, undoes=failed_join)
+            return replace(action, job=RESET_JOB, undoes=failed_join, authorisation=authorisations.to_undo_attempt(view, host))
         runs_on = view.leader or host  # a working member removes the stale one
-        return replace(action, host=runs_on.name, subject=host.name, undoes=failed_join)
+        given = authorisations.to_remove_member(view, host)
+        return replace(action, host=runs_on.name, subject=host.name, undoes=failed_join, authorisation=given)
 
     def _is_joining(self, view: ClusterView, host: HostView) -> bool:
         """Return whether this host is joining, by an action of ours or by a job that an earlier operator began."""

@@ -9,7 +9,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.join import RESET, join, reset
-from sealcluster.rules import waits
+from sealcluster.rules import authorisations, waits
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.join import must_reset, waiting_for_cluster
@@ -43,7 +43,8 @@ class JoinWorkers(Phase):
         """Plan the worker's join, or first its reset if an earlier join has failed."""
         why = "it is not part of the cluster"
         if must_reset(host):
-            return Action(self.name, RESET, host.name, why=why, job=RESET_JOB, undoes=self.key(host.name, JOIN))
+            given = authorisations.to_undo_attempt(view, host)
+            return Action(self.name, RESET, host.name, why=why, job=RESET_JOB, undoes=self.key(host.name, JOIN), authorisation=given)
         waiting_for = self._waiting_for(view, host)
         watch = tuple(closed_ports(view, host)) if waiting_for == CLOSED_PORTS else ()
         return Action(self.name, JOIN, host.name, why=why, waiting_for=waiting_for, watch=watch, job=JOIN_JOB)

@@ -17,6 +17,7 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules import authorisations
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.distribute_rootfs import parts_digest
 from sealcluster.rules.kept_images import (
@@ -102,7 +103,8 @@ def _steps(view: ClusterView) -> Iterator[Action]:
             yield Action(phase, REPLACE, host.name, why=why, job=REPLACE_JOB, parallel=QUEUE, upload=True, housekeeping=True)
         if not has_complete_copy(view, host):
             why = "joins and repairs must not depend on their sources"
-            yield Action(phase, KEEP, host.name, why=why, job=KEEP_JOB, parallel=QUEUE, upload=True, housekeeping=True)
+            action = Action(phase, KEEP, host.name, why=why, job=KEEP_JOB, parallel=QUEUE, upload=True, housekeeping=True)
+            yield replace(action, authorisation=authorisations.to_prune_images(host))
 
 
 def _has_own_content(view: ClusterView, host: HostView) -> bool:

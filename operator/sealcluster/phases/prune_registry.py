@@ -5,7 +5,7 @@ The images in use are listed only while a host has deliveries that the spec no l
 """
 
 import math
-from dataclasses import astuple
+from dataclasses import astuple, replace
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
@@ -18,6 +18,7 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import for_time
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules import authorisations
 from sealcluster.rules.prune_registry import PRUNING, circumstances, current_use, pruning_of, registries_to_check
 
 PRUNE = ActionType("prune", "prune the registry", Stops.NOTHING)
@@ -53,7 +54,8 @@ class PruneFormerImages(Phase):
                 busy = host.name
             if not is_due or busy == host.name:
                 why = "it has images that the spec no longer has"
-                actions.append(Action(self.name, PRUNE, host.name, why=why, waiting_for=wait, job=PRUNE_JOB, housekeeping=True))
+                action = Action(self.name, PRUNE, host.name, why=why, waiting_for=wait, job=PRUNE_JOB, housekeeping=True)
+                actions.append(replace(action, authorisation=authorisations.to_prune_images(host)))
         return PhasePlan(tuple(actions))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:

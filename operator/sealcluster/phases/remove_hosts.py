@@ -4,7 +4,8 @@ A lost host is removed only when a person acknowledges the loss. Its pods and vo
 member and its Node deleted. Until the first of these steps begins, the host can be put back into the spec at no cost.
 From then on it is removed even if it comes back into the spec.
 
-A host whose Node was deleted, such as with kubectl, leaves in the same way and joins again. A running kubelet does not
+A host whose Node was deleted, such as with kubectl, leaves in the same way and joins again. Nobody has asked for that,
+so it is neither cleaned nor released: only its join is undone, and it keeps its data. A running kubelet does not
 register its Node again. A restarted one does, but the Node then gets another pod network than the host's bridge has,
 and its new pods fail. So that host joins again too, unless it has booted since.
 """
@@ -16,9 +17,9 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
-from sealcluster.core.journal_steps import INIT_JOB
+from sealcluster.core.journal_steps import INIT_JOB, UNDO_JOIN_JOB
 from sealcluster.core.ops import Job, LeaveControlPlane
-from sealcluster.core.permits import HOST_WORK
+from sealcluster.core.permits import HOST_WORK, Input, Permit
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports.workload import OFF_FOR_GOOD, OUT_OF_SERVICE
 from sealcluster.core.quorum import etcd_state, reason_not_to_remove
@@ -29,9 +30,10 @@ from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
 from sealcluster.phases.steps.clean import clean
-from sealcluster.phases.steps.etcd_lock import ensure_no_etcd_job, remove_member
+from sealcluster.phases.steps.etcd_lock import compare_other_members, ensure_no_etcd_job, remove_member
+from sealcluster.phases.steps.join import check_cluster_takes_joins, undo_join
 from sealcluster.phases.steps.lost_host import await_freed
-from sealcluster.rules import waits
+from sealcluster.rules import authorisations, waits
 from sealcluster.rules.disruption import cordoned, max_unavailable, names_in_maintenance, reason_not_to_drain, unavailable_hosts
 from sealcluster.rules.etcd.lock import unreachable_holder, waiting_for_holder
 from sealcluster.rules.host_removal import (
@@ -46,18 +48,32 @@ from sealcluster.rules.host_removal import (
     ours,
     out_of_reach,
     ownership,
+    request_to_remove,
     with_host_removed,
 )
 from sealcluster.rules.init_control_plane import init_digest
 from sealcluster.rules.kept_images import has_only_copy
 from sealcluster.rules.local_volumes import data_in_the_way, missing_acknowledgement, volumes_of, with_acknowledgement_served
 from sealcluster.rules.lost_claims import with_lost_claims, without_settled_claims
+from sealcluster.rules.missing_nodes import (
+    hosts_with_deleted_node,
+    missing_for_rejoin,
+    settled_rejoins,
+    several_missing_problem,
+    unexplained,
+)
 from sealcluster.rules.names import JOIN_CONTROL_PLANE, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.node_addresses import stranded_member_problem
 from sealcluster.rules.removal_guards import clients_guard, reason_to_stay, replacement_guard
 
+_REMOVING = HOST_WORK.also_during(Activity.REMOVAL, Activity.OUTAGE)
+_REJOINING = _REMOVING.needing(Input.KUBEADM_CONFIG, Input.REGISTRY_FILES)
+
 BEGIN = ActionType("begin", "begin the removal", Stops.PODS)
-REJOIN = ActionType("rejoin", "leave the cluster and join it again", Stops.PODS)
+REJOIN = ActionType("rejoin", "leave the cluster and join it again", Stops.PODS, permit=_REJOINING)
+UNDO_JOIN = ActionType("undo-join", "undo its join", Stops.MEMBER)
+RETURN = ActionType("return", "let it join again", Stops.NOTHING)
+FORGET_REJOINS = ActionType("forget-rejoins", "forget which hosts may join again", Stops.NOTHING)
 CORDON = ActionType("cordon", "cordon", Stops.PODS)
 DRAIN = ActionType("drain", "drain", Stops.PODS)
 CLEAN = ActionType("clean", "clean the host", Stops.MEMBER)
@@ -66,15 +82,14 @@ FORGET_CLAIMS = ActionType("forget-claims", "forget the PVCs of lost hosts", Sto
 DELETE_NODE = ActionType("delete-node", "delete its Node", Stops.PODS)
 UNCLAIM = ActionType("release", "release the host", Stops.PODS)
 
-NODE_MISSING = 3
-"""The number of observations without its Node after which a host leaves and joins again."""
-NODE_MISSING_FOR = 180.0
-"""The seconds that must pass too. A kubelet that is just starting registers its Node earlier."""
-NODE_REGISTERED_WITHIN = 20.0
-"""The seconds after which a missing Node counts as deleted.
+_AUTHORISATIONS = {
+    CLEAN: authorisations.to_clean,
+    REMOVE_MEMBER: authorisations.to_remove_member,
+    UNDO_JOIN: authorisations.to_set_data_aside,
+}
 
-From v1.34, `kubeadm join` ends before kubelet has registered the Node.
-"""
+NODE_MISSING_FOR = 180.0
+"""The seconds for which a Node must be missing before its host joins again. A kubelet that is just starting registers it earlier."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,25 +109,37 @@ class RemoveHosts(Phase):
 
     name = "remove-hosts"
     title = "removing hosts"
-    permit = HOST_WORK.also_during(Activity.REMOVAL, Activity.OUTAGE)
+    permit = _REMOVING
     installs = False
     milestone = True
     changes_nodes = True
-    exclusive_jobs = frozenset({CLEAN_JOB})
+    exclusive_jobs = frozenset({CLEAN_JOB, UNDO_JOIN_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the next step of each leaving host, and the rejoin of each host whose Node was deleted."""
         actions, problems = self._plan_removals(view)
-        without_node = _hosts_with_deleted_node(view)
-        if without_node:
-            rejoins, rejoin_problems = self._plan_rejoins(view, without_node)
+        without_node = hosts_with_deleted_node(view)
+        returning = without_node
+        if len(names := unexplained(view, without_node)) > 1:
+            problems.append(several_missing_problem(view, names, self.name))
+            returning = [host for host in without_node if host.name not in names]
+        if returning:
+            rejoins, rejoin_problems = self._plan_rejoins(view, returning)
             actions += rejoins
             problems += rejoin_problems
+        if settled_rejoins(view):
+            actions.append(Action(self.name, FORGET_REJOINS, why="they have their Nodes", housekeeping=True))
         has_settled_claims = without_settled_claims(view, view.state).lost_claims != view.state.lost_claims
         if has_settled_claims:
             why = "they were deleted, or their host is back"
             actions.append(Action(self.name, FORGET_CLAIMS, why=why, housekeeping=True))
         return PhasePlan(tuple(actions), tuple(problems), done=0, total=len(view.leaving) + len(without_node))
+
+    def permit_of(self, view: ClusterView, action: Action) -> Permit:
+        """Return the action's permit. A host leaves for another join only while the inputs of that join can be read."""
+        if action.type is REJOIN and view.hosts[action.host].is_control_plane:
+            return _REJOINING.needing(Input.API_SERVER_FILES)
+        return super().permit_of(view, action)
 
     def _plan_removals(self, view: ClusterView) -> tuple[list[Action], list[Problem]]:
         """Plan the next step of each leaving host.
@@ -146,6 +173,9 @@ class RemoveHosts(Phase):
 
     def _action(self, view: ClusterView, host: HostView, step: Step) -> Action:
         """Return the action that takes this step of the host's removal."""
+        if step.kind is CLEAN and not request_to_remove(view, host):
+            step = replace(step, kind=UNDO_JOIN)
+        authorise = _AUTHORISATIONS.get(step.kind)
         return Action(
             self.name,
             step.kind,
@@ -156,7 +186,8 @@ class RemoveHosts(Phase):
             subject=host.name if step.kind is REMOVE_MEMBER else "",
             gated=step.kind in (CORDON, DRAIN),
             watch=(host.name,),
-            job=CLEAN_JOB if step.kind is CLEAN else "",
+            job={CLEAN: CLEAN_JOB, UNDO_JOIN: UNDO_JOIN_JOB}.get(step.kind, ""),
+            authorisation=authorise(view, host) if authorise else None,
         )
 
     @staticmethod
@@ -182,10 +213,11 @@ class RemoveHosts(Phase):
         to_join = [host for host in in_spec if host.leaving or not view.joined(host)]
         control_plane_ahead = [host.name for host in to_join if host.is_control_plane]
         workers_ahead = [host.name for host in to_join if not host.is_control_plane and not view.failing(host)]
+        if view.updates.outdated_control_plane:  # joins wait for its update, and that waits for every host that lacks its Node
+            workers_ahead = [name for name in workers_ahead if view.hosts[name].leaving]
         for host in hosts:
-            refusal = reason_not_to_remove(etcd_state(view), host.name) if host.is_control_plane else None
-            if refusal:
-                problems.append(self._cannot_rejoin(view, host, refusal))
+            if problem := self._cannot_rejoin(view, host):
+                problems.append(problem)
                 continue
             text = f"the Node of {host.name} was deleted; the host leaves the cluster and joins it again"
             remedy = "no action needed"
@@ -195,18 +227,27 @@ class RemoveHosts(Phase):
                 continue
             ahead = control_plane_ahead if host.is_control_plane else workers_ahead
             limit = 1 if host.is_control_plane else max(1, max_unavailable(view))
-            wait = self._wait_until_observable(view, host)
-            if wait is None and len(ahead) >= limit:
+            wait = self._wait_until_observable(view, host) or missing_for_rejoin(view, host)
+            if wait is not None:  # it keeps no other host waiting
+                actions.append(Action(self.name, REJOIN, host.name, why="its Node was deleted", waiting_for=wait, watch=(host.name,)))
+                continue
+            if len(ahead) >= limit:
                 wait = waits.join(view.hosts[ahead[0]])
             ahead.append(host.name)
             actions.append(Action(self.name, REJOIN, host.name, why="its Node was deleted", waiting_for=wait))
         return actions, problems
 
-    def _cannot_rejoin(self, view: ClusterView, host: HostView, refusal: str) -> Problem:
-        """Return the problem of a control-plane host that has lost its Node, and whose member etcd cannot spare."""
+    def _cannot_rejoin(self, view: ClusterView, host: HostView) -> Problem | None:
+        """Return the problem of a host without its Node that is not converted yet, or whose member etcd cannot spare. Else None."""
+        reboot = f"reboot {host.name}, so that its kubelet registers a new Node"
+        if host.foreign:
+            message = f"the Node of {host.name} was deleted, and the host cannot join again before it is converted"
+            return Problem(Reason.NODES_NOT_READY, message, host.name, self.name, reboot)
+        refusal = reason_not_to_remove(etcd_state(view), host.name) if host.is_control_plane else None
+        if not refusal:
+            return None
         problem = self._quorum_at_risk(view, host, refusal)
         if len(view.control_plane) == 1:
-            reboot = f"reboot {host.name}, so that its kubelet registers a new Node"
             remedy = f"{reboot}, or add a control-plane host: {host.name} then joins again"
         else:
             remedy = f"{problem.remedy}: {host.name} then leaves the cluster and joins it again by itself"
@@ -251,6 +292,8 @@ class RemoveHosts(Phase):
             if refusal:
                 return self._quorum_at_risk(view, host, refusal)
         if not is_lost and ownership(view, host) is not Answer.NO:
+            if not request_to_remove(view, host):
+                return self._next_step_of_rejoin(view, host, has_member=has_member)
             held = self._held_by_data(view, host)
             if held is not None:
                 return held
@@ -260,6 +303,14 @@ class RemoveHosts(Phase):
         if is_lost:
             return self._next_step_of_lost_host(view, host, has_member=has_member)
         return self._next_step_of_cleaned_host(view, host, has_member=has_member)
+
+    def _next_step_of_rejoin(self, view: ClusterView, host: HostView, *, has_member: bool) -> Step | Problem:
+        """Return the next step for a host that nobody has asked to remove. `_action` puts `UNDO_JOIN` in the place of its cleaning."""
+        if view.joined(host):
+            return self._next_step_of_live_host(view, host, has_member=has_member)
+        if job := running_job(host):
+            return Step(RETURN, waits.for_time(f"its job {job} to end"))
+        return Step(RETURN if view.node(host) is None else DELETE_NODE)
 
     def _next_step_of_cleaned_host(self, view: ClusterView, host: HostView, *, has_member: bool) -> Step | Problem:
         """Return the next step for a host that answers and no longer has our owner file."""
@@ -379,6 +430,11 @@ class RemoveHosts(Phase):
         """Run one step of a removal, or forget the claims of lost hosts that are settled."""
         if action.type is FORGET_CLAIMS:
             await context.executor.update_state(lambda state: without_settled_claims(view, state))
+        elif action.type is FORGET_REJOINS:
+            settled = settled_rejoins(view)
+            await context.executor.update_state(lambda state: state.with_allowed_rejoins(set(state.allowed_rejoins) - settled))
+        elif action.type in (REJOIN, UNDO_JOIN, RETURN):
+            await _run_step_of_rejoin(context, view, view.hosts[action.host], action.type)
         else:
             await self._run_step(context, view, view.hosts[action.subject or action.host], action)
 
@@ -389,7 +445,7 @@ class RemoveHosts(Phase):
         is_lost = acknowledged_lost(view, host)
         if is_lost and with_lost_claims(view, view.state) != view.state:
             await executor.update_state(lambda state: with_lost_claims(view, state))
-        if action.type in (BEGIN, REJOIN):
+        if action.type is BEGIN:
             await executor.update_state(lambda state: _with_removal_begun(view, state, host.name))
         elif action.type is CORDON:
             await executor.workload.set_unschedulable(host.name, value=True)
@@ -427,6 +483,18 @@ def _waiting_step(host: HostView, wait: Wait, *, waiting_on: str = "") -> Step:
     return Step(CLEAN if host.entry.leaving else BEGIN, wait, waiting_on)
 
 
+async def _run_step_of_rejoin(context: Context, view: ClusterView, host: HostView, kind: ActionType) -> None:
+    """Run one of the steps in which a rejoin differs from a removal."""
+    if kind is REJOIN:
+        await check_cluster_takes_joins(context, host)
+        await compare_other_members(context, view, host)
+        await context.executor.update_state(lambda state: state.with_changed_host(host.name, leaving=True))
+    elif kind is UNDO_JOIN:
+        await undo_join(context, view, host)
+    else:
+        await context.executor.update_state(lambda state: state.with_changed_host(host.name, leaving=False, drained="", moved_from=""))
+
+
 async def _prepare_member_removal(context: Context, view: ClusterView, host: HostView) -> None:
     """Make sure that no etcd job runs on the host, and stop its API server, which would hang without etcd."""
     await ensure_no_etcd_job(context, host)
@@ -435,20 +503,7 @@ async def _prepare_member_removal(context: Context, view: ClusterView, host: Hos
         await context.executor.run(host.name, leave, reason=Reason.HOST_CHANGE_FAILED)
 
 
-def _hosts_with_deleted_node(view: ClusterView) -> list[HostView]:
-    """Return the joined hosts that must join again because their Node was deleted."""
-    if view.adopted:  # its hosts could not join again
-        return []
-    return [host for host in view.desired if _node_was_deleted(host) and view.joined(host)]
-
-
-def _node_was_deleted(host: HostView) -> bool:
-    """Return True if the host's Node has been missing for a while, or was registered anew with another pod network."""
-    stays_missing = host.node_missing >= NODE_MISSING and host.node_missing_for >= NODE_REGISTERED_WITHIN
-    return stays_missing or host.node_replaced
-
-
 def _with_removal_begun(view: ClusterView, state: StateRecord, name: str) -> StateRecord:
     """Return the state record in which the host is marked as leaving, and the acknowledgement of its data is served."""
     state = with_acknowledgement_served(view, state, name)
-    return state.with_changed_host(name, leaving=True)
+    return state.with_changed_host(name, leaving=True, removal_requested=True)

@@ -7,6 +7,7 @@ from sealcluster.api import REPAIR_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
 from sealcluster.core import paths
+from sealcluster.core.authorisation import NOT_PROVEN
 from sealcluster.core.errors import JobFailed, TerminalError
 from sealcluster.core.host_view import UNTREATED, HostView
 from sealcluster.core.mounts import missing_mounts
@@ -19,12 +20,14 @@ from sealcluster.core.symptoms import REPAIRABLE, Part
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.kubelet_certificates import trusted_ca
-from sealcluster.rules import treatment, waits
+from sealcluster.rules import authorisations, treatment, waits
+from sealcluster.rules.commands import repair_command
 from sealcluster.rules.diagnosis import diagnoses
 from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.kubeadm_inputs import patches
+from sealcluster.rules.missing_nodes import with_rejoins_allowed
 from sealcluster.rules.requests import requested
-from sealcluster.rules.treatment import BOOTED, REBOOT, RECORDING, RESTART, job_of
+from sealcluster.rules.treatment import BOOTED, REBOOT, REBUILD, RECORDING, RESTART, job_of
 
 SERVE = ActionType("serve", "record the request for a repair", Stops.NOTHING, permit=RECORDING)
 END = ActionType("end", "record the end of its repair", Stops.NOTHING, permit=RECORDING)
@@ -59,7 +62,7 @@ class RepairHosts(Phase):
             if host.treatment.boot_id:
                 yield treatment.after_order(view, host)
             elif host.name in causes and (step := treatment.next_step(view, host, causes[host.name], list(causes))):
-                yield step
+                yield _authorised(view, host, step)
             elif view.state.is_treated(host.name) and not host.treatment.running:
                 yield self._end(view, host)
 
@@ -99,6 +102,13 @@ class RepairHosts(Phase):
         return (action.host,) if action.host else tuple(name for name, host in view().hosts.items() if host.treatment.asked)
 
 
+def _authorised(view: ClusterView, host: HostView, step: Action | Problem) -> Action | Problem:
+    """Return the step, with its authorisation if it is a rebuild."""
+    if isinstance(step, Action) and step.type is REBUILD:
+        return replace(step, authorisation=authorisations.to_rebuild_runtime(view, host))
+    return step
+
+
 def _with_request(state: StateRecord, view: ClusterView) -> StateRecord:
     """Return the record with the annotation's value accepted or refused. An accepted one begins the ladder anew."""
     value = view.annotations[REPAIR_ANNOTATION]
@@ -106,6 +116,8 @@ def _with_request(state: StateRecord, view: ClusterView) -> StateRecord:
     if why := _reason_to_refuse(view, name):
         return with_refusal(state, REPAIR_ANNOTATION, Refusal(value, why))
     state = replace(with_served(state, REPAIR_ANNOTATION, value), repair_request=value)
+    if name not in view.cluster.nodes:
+        state = with_rejoins_allowed(view, state)
     former = state.treatments.get(name, UNTREATED)
     steps = former.steps if former.running else {}
     return state.with_treatment(name, asked=True, steps={**steps, treatment.REQUEST: view.now})
@@ -156,9 +168,12 @@ async def _interrupt(context: Context, view: ClusterView, host: HostView, step: 
         text = f"{host.name}: {host.symptoms[0].text}; a PDB forbids its {step.name}: {blockers[0]}"
         raise TerminalError(text, reason=Reason.HOST_NEEDS_REPAIR, host=host.name, remedy="relax that PDB, or delete the pod")
     await _record(context, host, running=step.name, boot_id=boot_id, steps={**host.treatment.steps, step.name: view.now})
-    op = Reboot(boot_id) if step is REBOOT else RebuildRuntime(boot_id)
+    op = Reboot(boot_id) if step is REBOOT else RebuildRuntime(boot_id, requested=treatment.is_asked(view, host))
     try:
         await context.executor.run(host.name, Job(job_of(step.name), boot_id, op, timeout=600), reason=Reason.HOST_NEEDS_REPAIR)
-    except JobFailed:  # the host has not rebooted, so the step may be tried again
+    except JobFailed as error:  # the host has not rebooted, so the step may be tried again
         await _record(context, host, running="", boot_id="", steps=host.treatment.steps)
+        if error.exit_code == NOT_PROVEN:
+            remedy = f"repair the host by hand, or accept the loss of its images: {repair_command(view, host.name)}"
+            raise TerminalError(error.message, reason=Reason.HOST_NEEDS_REPAIR, host=host.name, remedy=remedy) from error
         raise

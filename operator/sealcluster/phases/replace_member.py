@@ -19,8 +19,8 @@ from sealcluster.core.quorum import etcd_state, reason_not_to_add, reason_not_to
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.steps.etcd_lock import add_or_promote, remove_member
-from sealcluster.rules import waits
+from sealcluster.phases.steps.etcd_lock import add_or_promote, compare_other_members, remove_member
+from sealcluster.rules import authorisations, waits
 from sealcluster.rules.commands import repair_command
 from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.etcd.health import CORRUPT, alarms, answers, in_quorum, members_without_host
@@ -29,7 +29,7 @@ from sealcluster.rules.etcd.restore import STOP_JOB, members
 from sealcluster.rules.etcd.restore_checks import lost_quorum_problems, remedy_for_damage
 from sealcluster.rules.etcd.snapshots import DAY
 from sealcluster.rules.etcd.versions import running_etcd
-from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, ours
+from sealcluster.rules.host_removal import COMPARE_JOB, ETCD_JOB, ETCD_JOBS, ours
 from sealcluster.rules.names import MOVE_HOSTS, NEW_MEMBER_JOB, REPLACE_MEMBER, running_job
 from sealcluster.rules.node_addresses import cannot_stay
 from sealcluster.rules.treatment import is_asked, may_interrupt
@@ -57,6 +57,7 @@ class ReplaceMember(Phase):
     stall_reason = Reason.ETCD_UNHEALTHY
     changes_nodes = True
     exclusive_jobs = frozenset(_JOBS.values())
+    background_jobs = frozenset({COMPARE_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the next step of the running replacement, else begin one, or report why none begins."""
@@ -74,7 +75,8 @@ class ReplaceMember(Phase):
             elif not actions:
                 actions.append(_action(view, host, BEGIN, evidence))
                 text = f"{host.name}: {evidence}"
-                problems.append(Problem(Reason.ETCD_CORRUPT, text, host.name, self.name, "the member is replaced", terminal=False))
+                remedy = "the member is replaced if the others have equal hashes"
+                problems.append(Problem(Reason.ETCD_CORRUPT, text, host.name, self.name, remedy, terminal=False))
         return PhasePlan(tuple(actions), tuple(problems))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
@@ -89,6 +91,7 @@ class ReplaceMember(Phase):
         else:
             await context.executor.run(host.name, _job(view, host, action.type), reason=Reason.ETCD_UNHEALTHY)
         if action.type is BEGIN:  # its job has only checked the host
+            await compare_other_members(context, view, host)
             steps = {**host.treatment.steps, self.name: view.now}
             old = next((voter.id for voter in etcd_state(view).voters if voter.name == host.name), "removed")
             begun = {"steps": steps, "running": self.name, "cause": "etcd", "member": old}
@@ -189,7 +192,9 @@ def _action(view: ClusterView, host: HostView, kind: ActionType, why: str) -> Ac
     on, subject = (host, "") if kind in _JOBS else (next(iter(_others(view, host)), host), host.name)
     watch = tuple(member.name for member in view.joined_control_plane)
     wait, job = _wait(view, host, kind), _JOBS.get(kind, ETCD_JOB)
-    return Action(REPLACE_MEMBER, kind, on.name, why=why, waiting_for=wait, subject=subject, watch=watch, job=job)
+    authorise = {REMOVE: authorisations.to_remove_member, START: authorisations.to_set_data_aside}.get(kind)
+    given = authorise(view, host) if authorise else None
+    return Action(REPLACE_MEMBER, kind, on.name, why=why, waiting_for=wait, subject=subject, watch=watch, job=job, authorisation=given)
 
 
 def _wait(view: ClusterView, host: HostView, kind: ActionType) -> Wait | None:

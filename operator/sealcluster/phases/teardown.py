@@ -11,7 +11,7 @@ from sealcluster.core.unknown import UNKNOWN, Answer
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.clean import clean
-from sealcluster.rules import waits
+from sealcluster.rules import authorisations, waits
 from sealcluster.rules.adoption.conversion import reset_refused_problem, undo_refused_problem
 from sealcluster.rules.host_removal import CLEAN_JOB, acknowledged_lost, leftovers_problem, lost_host_problem, ours, out_of_reach, ownership
 from sealcluster.rules.local_volumes import data_in_the_way
@@ -71,16 +71,24 @@ class Teardown(Phase):
             case Answer.UNKNOWN:
                 return None
             case Answer.YES:
-                return self._plan_cleaning(host, workers_left)
+                return self._plan_cleaning(view, host, workers_left)
             case Answer.NO:
                 return leftovers_problem(view, host, self.name) or self._plan_unclaiming(host)
 
-    def _plan_cleaning(self, host: HostView, workers_left: list[str]) -> Action:
+    def _plan_cleaning(self, view: ClusterView, host: HostView, workers_left: list[str]) -> Action:
         """Plan the cleaning of a host. A control-plane host waits until all workers are clean."""
         wait = None
         if host.was_control_plane and workers_left:
             wait = waits.for_step(f"{workers_left[0]} to be cleaned", self.name, workers_left[0])
-        return Action(self.name, CLEAN, host.name, why="the cluster is being deleted", waiting_for=wait, job=CLEAN_JOB)
+        return Action(
+            self.name,
+            CLEAN,
+            host.name,
+            why="the cluster is being deleted",
+            waiting_for=wait,
+            job=CLEAN_JOB,
+            authorisation=authorisations.to_clean(view, host),
+        )
 
     def _plan_unclaiming(self, host: HostView) -> Action:
         """Plan to take a host that no longer has our owner file out of the inventory, once our last job has ended."""

@@ -23,6 +23,7 @@ REMOVE_MEMBER = ActionType(
 
 CLEAN_JOB = "clean"
 ETCD_JOB = "etcd-member"
+COMPARE_JOB = "etcd-compare"
 ETCD_JOBS = (INIT_JOB, JOIN_JOB, ETCD_JOB)
 """The jobs that change the members of etcd. They must not be interrupted on a control-plane host."""
 LOST_AFTER_FAILURES = 3
@@ -107,6 +108,29 @@ def out_of_reach(host: HostView) -> bool:
 def acknowledged_lost(view: ClusterView, host: HostView) -> bool:
     """Return True if the host is removed without its machine: that is out of reach, and acknowledged as lost."""
     return out_of_reach(host) and acknowledged(view, host)
+
+
+def request_to_remove(view: ClusterView, host: HostView) -> str:
+    """Return by what a person has asked for the host's removal; empty if nobody has."""
+    if view.deleting:
+        return "the deletion of the cluster"
+    if host.departs:
+        return "the accepted spec.hosts"
+    if host.entry is None or not host.entry.leaving:
+        return ""
+    if acknowledged_lost(view, host):
+        return "the acknowledgement of its loss"
+    if host.entry.removal_requested:
+        return "an earlier spec.hosts"
+    # Releases before 0.3.0 did not record why a host leaves. One that is half cleaned, or that another tool has set up, cannot just join again.
+    if host.last_run(CLEAN_JOB) is not None or host.foreign:
+        return "a removal that has begun"
+    return ""
+
+
+def only_undoes_adoption(view: ClusterView) -> bool:
+    """Return True if hosts are released without a reset: by a deletion before the conversion, or before the adoption is complete."""
+    return view.adopted and (view.deleting or not view.initialized)
 
 
 def ownership(view: ClusterView, host: HostView) -> Answer:

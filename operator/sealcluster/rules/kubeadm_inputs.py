@@ -7,7 +7,7 @@ from functools import lru_cache
 from sealcluster.api import duration
 from sealcluster.api.hosts import Taint
 from sealcluster.core.host_view import HostView
-from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, RESET_JOB
+from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, RESET_JOB, UNDO_JOIN_JOB
 from sealcluster.core.ops import File
 from sealcluster.core.ports import CertificatePolicy, NodeIdentity
 from sealcluster.core.view import ClusterView
@@ -181,4 +181,4 @@ def _before_kubeadm(view: ClusterView, host: HostView, step: str) -> bool:
     facts = host.facts
     if facts is None or step not in facts.journal:
         return True
-    return facts.done(RESET_JOB) and facts.after(RESET_JOB, step)
+    return any(facts.done(undoing) and facts.after(undoing, step) for undoing in (RESET_JOB, UNDO_JOIN_JOB))

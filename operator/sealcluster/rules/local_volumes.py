@@ -140,7 +140,7 @@ def _lies_in(volume: LocalVolume, directory: str) -> bool:
 
 def _stranded_claims(view: ClusterView, host: HostView) -> list[str]:
     """Return the claims that no host can serve once this one, and the others that depart, have gone."""
-    if not _departs(host):
+    if not host.departs:
         return []
     claimed = (volume for volume in view.cluster.local_volumes.get(host.name, ()) if volume.claim)
     return sorted(volume.claim for volume in claimed if not _stays_available(view, volume))
@@ -151,17 +151,10 @@ def _stays_available(view: ClusterView, volume: LocalVolume) -> bool:
     return any(_stays(view, name) for name in volume.hosts)
 
 
-def _departs(host: HostView) -> bool:
-    """Return True if the host leaves, and does not join again with the same name and role."""
-    if not host.leaving:
-        return False
-    return host.spec is None or host.is_control_plane != host.was_control_plane
-
-
 def _stays(view: ClusterView, name: str) -> bool:
     """Return True if the Node of this name remains in the cluster. It need not be one of our hosts."""
     if name in view.hosts:
-        return not _departs(view.hosts[name])
+        return not view.hosts[name].departs
     return name in view.cluster.nodes
 
 

@@ -72,7 +72,9 @@ def next_step(view: ClusterView, host: HostView, cause: Symptom, sick: list[str]
         return _needs_person(host, cause, "SealCluster does not repair that")
     symptom = next(iter(repairable(view, host)), None)
     # Drift repair starts a unit that somebody has stopped. A restarted kubelet would register a deleted Node again.
-    if symptom is None or host.facts.units.get(symptom.subject) == "inactive" or host.node_missing:
+    if symptom is None or host.facts.units.get(symptom.subject) == "inactive":
+        return None
+    if host.node_missing and symptom.subject != "containerd":  # the join needs only containerd
         return None
     is_recovering = any(_age(view, host, step) - host.facts_age < seconds for step, seconds in PATIENCE.items())
     if is_recovering or running_job(host, job_of(RESTART.name)):
@@ -130,10 +132,16 @@ def _obstacle(view: ClusterView, host: HostView, *, needs_images: bool) -> str:
         return "its pods could not start again while no API server answers"
     if view.inside and reason_to_keep_quorum(view, host):
         return "the operator needs its etcd member; run `sealcluster take-back` first"
-    registries = (each.facts for each in (*view.registry_hosts, *view.registry_copies) if each.facts is not None)
-    if needs_images and not any(facts.units.get("registry") == "active" and not facts.registry_empty for facts in registries):
+    if needs_images and not reaches_a_registry(view, host):
         return "no registry could give it its images again"
     return ""
+
+
+def reaches_a_registry(view: ClusterView, host: HostView) -> bool:
+    """Return True if this very host has connected to a filled registry of the cluster at its last observation."""
+    answers = host.facts.answers if host.facts else frozenset()
+    reached = (each.facts for each in (*view.registry_hosts, *view.registry_copies) if (each.node_ip, view.spec.registry.port) in answers)
+    return any(facts is not None and facts.units.get("registry") == "active" and not facts.registry_empty for facts in reached)
 
 
 def _is_out(view: ClusterView, host: HostView) -> bool:

@@ -31,6 +31,7 @@ from sealcluster.api import Failure as FailureStatus
 from sealcluster.api.reasons.catalog import CATALOGUE
 from sealcluster.api.remedies import written_for
 from sealcluster.api.status import MAX_ARCH, MAX_BACKUPS, MAX_CLUSTERFILE, MAX_HOST_STATUSES, MAX_RETRY, MAX_SNAPSHOTS, MAX_VERSION
+from sealcluster.core.authorisation import Basis
 from sealcluster.core.host_view import HostView
 from sealcluster.core.observed_cluster import BackupView
 from sealcluster.core.plan import Action, Problem, host_of_queue
@@ -202,6 +203,12 @@ def _state_before_join(host: HostView, phase: Phase | None) -> HostState:
     return HostState.CHECKING if host.facts is not None else HostState.PENDING
 
 
+def _why(action: Action) -> str:
+    """Return the action's reason with its authorisation. Retention is left out, or every creation would speak of old snapshots."""
+    is_routine = action.authorisation is not None and action.authorisation.basis is Basis.RETENTION
+    return action.why if is_routine else action.justification
+
+
 def _plan(report: Report) -> PlanStatus | None:
     actions = [a for p in report.plans.values() for a in p.actions]
     if not actions:
@@ -212,7 +219,7 @@ def _plan(report: Report) -> PlanStatus | None:
             host=a.host or None,
             phase=a.phase,
             what=shorten(a.title, SHORT),
-            why=_cut(a.why, SHORT),
+            why=_cut(_why(a), SHORT),
             waiting_for=_cut(a.waiting_for, SHORT),
             blocked_by=_cut(report.blocked_by(a), SHORT),
         )

@@ -146,12 +146,14 @@ def test_hosts_whose_nodes_were_deleted_join_again(here):
         return {name: machines[name].exec("stat -c '%i %Y' /etc/kubernetes/kubelet.conf", check=False).stdout for name in ("m2", "m3")}
 
     before = joins()
+    machines["m2"].exec("touch /var/lib/kubelet/mine")
     cluster.kubectl("delete", "node", "m2", "m3")
     machines["m3"].exec("systemctl restart kubelet")
     here.told("the reason", lambda: "the Node of m2 was deleted" in str(here.get()["status"]), 60)
     here.told("both to join again", lambda: all(now not in (b"", before[name]) for name, now in joins().items()), 600)
     here.ready()
     assert cluster.ready_nodes() == {"m1", "m2", "m3"}
+    machines["m2"].exec("rm /var/lib/kubelet/mine && test -s /var/lib/sealcluster/before-rejoin.1/etc/kubernetes/kubelet.conf")
     cluster.kubectl("delete", "pod", "-l", "app=hello")  # the new ones spread over both hosts
 
     def answering():

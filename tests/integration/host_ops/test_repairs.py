@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from sealcluster.core.ops import HealHost, RebuildRuntime
+from sealcluster.core.ops import Claim, HealHost, RebuildRuntime
 from sealcluster.core.ports import FactsQuery
 from sshkit.ops import do
 
@@ -141,3 +141,21 @@ async def test_a_rebuild_refuses_a_runtime_in_which_others_keep_only_images(m1, 
     m1.box.tool("ctr", "#!/bin/sh\necho buildkit; echo k8s.io\n")
     assert (await do(m1, RebuildRuntime(BOOT_ID))).rc != 0
     assert runtime.exists()
+
+
+@pytest.mark.parametrize("is_adopted", [True, False])
+async def test_a_rebuild_spares_the_images_from_before_the_claim(m1, runtime, is_adopted):
+    (m1.box.state / "owner").unlink(missing_ok=True)
+    assert (await do(m1, Claim("c1", "m1", adopted=is_adopted))).rc == 0
+    assert "was in use before" in (await do(m1, RebuildRuntime(BOOT_ID))).log
+    assert runtime.exists()
+
+
+@pytest.mark.parametrize("point", ["/run/containerd/data", "/var/lib/containerd/io.containerd.snapshotter.v1.native/7/fs/data"])
+async def test_a_rebuild_follows_no_bind_mount_and_empties_a_disk_of_containerd(m1, runtime, mount, point):
+    table = write(m1, "/srv/database/table", "rows")
+    mount(m1.file(point), "--bind", table.parent)
+    mount(m1.file("/var/lib/containerd/io.containerd.content.v1.content"), "-t", "tmpfs", "tmpfs")
+    blob = write(m1, "/var/lib/containerd/io.containerd.content.v1.content/blob", "")
+    assert (await do(m1, RebuildRuntime(BOOT_ID))).rc == 0
+    assert (table.exists(), blob.exists(), runtime.exists()) == (True, False, False)

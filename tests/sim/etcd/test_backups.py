@@ -8,6 +8,7 @@ import pytest
 from sealcluster.api import SNAPSHOT_ANNOTATION, SealClusterSpec, SealClusterStatus
 from sealcluster.core import backup_content
 from sealcluster.core.ports import Records
+from sealcluster.rules import authorisations
 from sealcluster.status.builder import status_of
 from sim.simulate import cluster, simulate
 from simulator import scenarios
@@ -173,3 +174,12 @@ def test_the_operator_may_die_at_any_effect():
     spec = backed_up("m1", "m2", interval="12h", keep=1)
     bad = [str(crashed) for crashed in scenarios.sweep(lambda effect, side: scenarios.back_up(spec, 1, effect, side)) if crashed.problems]
     assert bad == []
+
+
+def test_no_backup_is_deleted_without_an_authorisation(monkeypatch):
+    async def scenario(sim):
+        await sim.until(lambda r: any("deletes old backups is refused" in p.message for p in r.housekeeping_problems))
+        assert len(in_store(sim)) == 2
+
+    monkeypatch.setattr(authorisations, "to_prune_backups", lambda _view: None)
+    simulate(backed_up("m1", keep=1), scenario, prepare=begin)

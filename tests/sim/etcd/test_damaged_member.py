@@ -218,3 +218,20 @@ def test_a_replacement_survives_the_operators_death_at_any_effect():
     smooth, crashes = scenarios.crashes(outcome, scenarios.all_sides())
     assert len(smooth.effects) > 12
     assert [str(crashed) for crashed in crashes if crashed.outcome.problems] == []
+
+
+@pytest.mark.parametrize("diverged", ["m1", "m2", "m3"])
+def test_the_member_that_reports_an_inconsistency_is_replaced_only_if_the_others_agree(diverged):
+    """etcd's check at the start ends a member if any one peer differs, until the peers compact."""
+
+    async def scenario(sim):
+        await sim.settled()
+        members = {name: member_on(sim.kube, sim.machine(name)) for name in HOSTS[:3]}
+        diverge(sim.kube, sim.machine(diverged))
+        members["m1"].crash = f"discovery failed: {members['m1'].id} found data inconsistency with peers"
+        await asyncio.sleep(4 * MINUTE)
+        members["m1"].crash = ""
+        await asyncio.sleep(21 * MINUTE)
+        assert [name for name, member in members.items() if member.id not in sim.kube.etcd.members] == [diverged]
+
+    simulate(repairing(*HOSTS), scenario)

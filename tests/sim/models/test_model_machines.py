@@ -110,6 +110,7 @@ class Bench:
     async def join(self, name, *, master=True, token=TOKEN, ca=None, prepare=True):
         if master and prepare:
             await self.certificates(name)
+            self.model.machine(name).files.write(KUBELET_CONF, b"signed")
         await self.workload().ensure_token(TOKEN, 600)
         return await self.run(name, self.join_op(name, master=master, token=token, ca=ca))
 

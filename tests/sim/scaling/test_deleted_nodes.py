@@ -6,9 +6,14 @@ from dataclasses import replace
 import pytest
 
 from sealcluster.api import HostState, SealClusterStatus
+from sealcluster.core.state import StateRecord
 from sealcluster.phases.remove_hosts import NODE_MISSING_FOR
 from sealcluster.status.builder import status_of
-from sim.simulate import cluster, simulate
+from sim.etcd.common import annotate, command_in, restore, snapshot, stalled
+from sim.simulate import PATIENCE, cluster, job_runs, simulate
+from simulator import scenarios
+from simulator.etcd_damage import diverge
+from simulator.model.machine import BEFORE_REJOIN, ETCD_DATA
 
 
 def delete_nodes(sim, *names):
@@ -33,7 +38,7 @@ def test_a_worker_whose_node_was_deleted_leaves_and_joins_again():
         await sim.settled(1200)
         assert sim.nodes() == ["m1", "w1", "w2"]
         work = sim.work()
-        assert {"clean", "kubeadm-join"} <= set(work["w1"])
+        assert {"undo-join", "kubeadm-join"} <= set(work["w1"])
         assert "kubeadm-join" not in work.get("w2", ())
 
     simulate(cluster("m1", "w1", "w2"), scenario)
@@ -43,6 +48,7 @@ def test_control_plane_hosts_whose_nodes_were_deleted_join_again_one_at_a_time()
     async def scenario(sim):
         await sim.settled()
         delete_nodes(sim, "m1", "m2", "m3")
+        annotate(sim, command_in(await stalled(sim, "3 Nodes are missing")))
         fewest = []
         sim.each.append(lambda _report: fewest.append(len(sim.voters())))
         await sim.until(lambda r: r.ready and set(sim.nodes()) == {"m1", "m2", "m3", "w1"})
@@ -131,3 +137,139 @@ def test_a_stopped_kubelet_is_not_started_while_its_node_is_deleted():
         await sim.until(lambda r: r.ready and not r.view.leaving and "w1" in sim.kube.nodes)
 
     simulate(cluster("m1", "w1"), scenario)
+
+
+HOSTS = ("m1", "m2", "m3", "w1", "w2")
+
+
+async def rejoined(sim, name):
+    await sim.until(lambda r: r.view.hosts[name].leaving, 900)
+    await sim.settled(1800)
+
+
+@pytest.mark.parametrize("name", ["m1", "m2", "w1"])
+@pytest.mark.parametrize("is_join_cut", [False, True])
+def test_a_host_that_joins_again_keeps_its_data(name, is_join_cut):
+    async def scenario(sim):
+        await sim.settled()
+        machine = sim.machine(name)
+        machine.leave_file("/var/lib/kubelet/config.json")
+        snapshots, images, data = set(machine.snapshots), set(machine.images), machine.files.read(ETCD_DATA)
+        delete_nodes(sim, name)
+        await job_runs(sim, name, "kubeadm-join")
+        if is_join_cut:
+            await asyncio.sleep(2)
+            sim.model.reboot(machine)
+        await sim.settled(1800)
+        assert snapshots <= set(machine.snapshots)
+        assert images <= machine.images
+        assert machine.files.exists("/var/lib/kubelet/config.json")
+        kept = [machine.files.read(path) for path in machine.files.below(BEFORE_REJOIN) if path.endswith(ETCD_DATA)]
+        assert kept == ([] if name == "w1" else [data])
+        await sim.assert_new_operator_is_idle()
+
+    simulate(cluster(*HOSTS), scenario)
+
+
+def test_several_missing_nodes_wait_for_a_person_each_time():
+    async def scenario(sim):
+        await sim.settled()
+        for _ in range(2):
+            delete_nodes(sim, "w1", "w2")
+            message = await stalled(sim, "2 Nodes are missing (w1, w2)")
+            await asyncio.sleep(2 * NODE_MISSING_FOR)
+            assert not any("undo-join" in steps for steps in sim.work().values())
+            annotate(sim, command_in(message))
+            await sim.settled(1800)
+
+    simulate(cluster("m1", "w1", "w2"), scenario)
+
+
+@pytest.mark.parametrize(("obstacle", "words"), [("port", "w1 to reach the control plane"), ("configuration", "kubeadm-config")])
+def test_a_host_is_left_alone_until_its_join_is_possible(obstacle, words):
+    async def scenario(sim):
+        await sim.settled()
+        if obstacle == "port":
+            sim.model.network.closed_ports.add(6443)
+        sim.kube.configured = obstacle != "configuration"
+        delete_nodes(sim, "w1")
+        await asyncio.sleep(2 * NODE_MISSING_FOR)
+        assert words in sim.why()
+        assert not sim.last.view.leaving
+        sim.model.network.closed_ports.clear()
+        sim.kube.configured = True
+        await rejoined(sim, "w1")
+
+    simulate(cluster("m1", "w1"), scenario)
+
+
+def test_a_stopped_containerd_is_started_for_the_join():
+    async def scenario(sim):
+        await sim.settled()
+        delete_nodes(sim, "w1")
+        await sim.until(lambda r: r.view.hosts["w1"].node_missing)
+        sim.machine("w1").units.stop("containerd", sim.model.now())
+        await rejoined(sim, "w1")
+
+    simulate(cluster("m1", "w1"), scenario)
+
+
+def test_a_host_keeps_its_member_while_the_others_differ():
+    async def scenario(sim):
+        await sim.settled()
+        diverge(sim.kube, sim.machine("m3"))
+        delete_nodes(sim, "m1")
+        await sim.until(lambda r: any("has other data than" in p.message for p in r.problems), 600)
+        assert not sim.last.view.leaving
+
+    simulate(cluster(*HOSTS), scenario)
+
+
+@pytest.mark.parametrize(("is_put_back", "is_half_cleaned"), [(False, False), (True, False), (True, True)])
+def test_a_removal_whose_cause_an_earlier_release_has_not_recorded_is_finished(is_put_back, is_half_cleaned):
+    async def scenario(sim):
+        await sim.settled()
+        sim.kube.nodes["w2"].unschedulable = True
+        if is_half_cleaned:
+            sim.submit(cluster("m1", "w1"))
+            await job_runs(sim, "w2", "clean")
+            sim.model.reboot(sim.machine("w2"))
+        await sim.operators[-1].kill()
+        record = StateRecord.loads(sim.management.state)
+        sim.management.state = record.with_changed_host("w2", leaving=True, removal_requested=False).dumps()
+        sim.work()
+        sim.submit(cluster("m1", "w1", "w2") if is_put_back else cluster("m1", "w1"))
+        sim.start()
+        await sim.settled()
+        assert ("clean" in sim.work()["w2"]) == (is_half_cleaned or not is_put_back)
+        assert ("w2" in sim.nodes()) == is_put_back
+
+    simulate(cluster("m1", "w1", "w2"), scenario)
+
+
+def test_hosts_that_a_restored_snapshot_lacks_need_no_second_request():
+    async def scenario(sim):
+        await sim.settled()
+        request = await snapshot(sim)
+        await sim.apply(cluster("m1", "m2", "w1", "w2"))
+        await restore(sim, request)
+        await sim.settled(1800)
+        assert sim.nodes() == ["m1", "m2", "w1", "w2"]
+
+    simulate(cluster("m1"), scenario)
+
+
+@pytest.mark.thorough
+def test_a_rejoin_survives_the_operators_death_at_any_effect():
+    def outcome(crash_at):
+        async def scenario(sim):
+            await sim.run_until(scenarios.ready, PATIENCE)
+            await sim.operators[-1].kill()
+            del sim.model.kube_of(sim.state_id()).nodes["m2"]
+            await sim.run_until(scenarios.ready, 1800, crash_at)
+
+        return scenarios.outcome_of(3, cluster("m1", "m2"), scenario, tested=1)
+
+    smooth, crashes = scenarios.crashes(outcome, scenarios.all_sides())
+    assert len(smooth.effects) > 10
+    assert [str(crashed) for crashed in crashes if crashed.outcome.problems] == []

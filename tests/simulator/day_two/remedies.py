@@ -10,6 +10,7 @@ from sealcluster.api import (
     ACKNOWLEDGE_LOST_ANNOTATION,
     APPROVE_REMOVAL_ANNOTATION,
     POWER_ANNOTATION,
+    REPAIR_ANNOTATION,
     RESTORE_ANNOTATION,
     RETIRE_AUTHORITIES_ANNOTATION,
     TAKE_OVER_ANNOTATION,
@@ -36,6 +37,7 @@ _COMMANDS: dict[str, Callable[[Administrator, Report, str], tuple[str, str]]] = 
     r"--acknowledge-lost ([^\s;]+)": lambda _admin, _report, value: (ACKNOWLEDGE_LOST_ANNOTATION, value),
     r"sealcluster restore \S+ --snapshot ([^\s;]+)": lambda admin, _report, name: (RESTORE_ANNOTATION, f"{name}@{admin.new_value()}"),
     r"sealcluster power on (\S+)": lambda admin, _report, host: (POWER_ANNOTATION, f"on:{host}@{admin.new_value()}"),
+    r"join again: sealcluster repair (\S+)": lambda admin, _report, host: (REPAIR_ANNOTATION, f"{host}@{admin.new_value()}"),
     r"(--retire)": lambda _admin, report, _: (RETIRE_AUTHORITIES_ANNOTATION, report.view.state.rotation.request),
     r"(sealcluster take-over)": lambda _admin, report, _: (TAKE_OVER_ANNOTATION, report.view.hold.take_over if report.view.hold else ""),
     r"(apply -f - --yes)": lambda _admin, report, _: (

@@ -102,6 +102,7 @@ OPERATIONS: dict[str, Operation] = {
     "lost-workloads": Operation(faults.lose_workloads, _WITH_IMAGES, hosts=2, weight=0.5),
     "sick-host": Operation(faults.sicken_host),
     "missing-disk": Operation(faults.lose_disk, weight=0.5),
+    "deleted-nodes": Operation(faults.delete_nodes, hosts=2, weight=0.5),
     "cut-link": Operation(faults.cut_link),
     "jump-host-down": Operation(faults.stop_jump_host, after=("jump-host",), weight=0.5),
     "full-etcd": Operation(faults.fill_etcd),

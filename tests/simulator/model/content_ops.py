@@ -299,6 +299,14 @@ def _pull(run: Execution, image: str) -> None:
     machine.image_digests[image] = mirror.digest_of(image)
 
 
+def can_pull(run: Execution, image: str) -> bool:
+    """Tell whether the machine could get this container image now."""
+    try:
+        return _mirror(run).has_image(image)
+    except Failed:
+        return False
+
+
 def _mirror(run: Execution) -> Tree:
     folders = (path.removeprefix(f"{MIRRORS}/").partition("/")[0] for path in run.machine.files.below(MIRRORS))
     mirrors = [name for name in folders if "spec.registries" not in run.machine.files.text(f"{MIRRORS}/{name}/hosts.toml")]

@@ -13,6 +13,7 @@ from sealcluster.core.facts import Snapshot
 from sealcluster.core.images import version_numbers
 from sealcluster.core.ops import (
     ClearSpaceAlarm,
+    CompareMembers,
     DefragmentEtcd,
     PrepareRestore,
     RefreshConfiguration,
@@ -105,6 +106,36 @@ def _compare_members(run: Execution) -> None:
     blamed, _, words = run.machine.etcd_divergence.partition(" ")
     if blamed == member.id and len(voters) > 2:
         raise Failed(65, f"taking a snapshot of etcd: {words}")
+
+
+@simulates(CompareMembers, seconds=(0.3, 5.0))
+async def compare_members(run: Execution, op: CompareMembers) -> None:
+    """Compare the hashes of the other voters."""
+    await run.spend(1.0)
+    require_equal_voters(run, op.member_id)
+
+
+def require_equal_voters(run: Execution, leaving: str) -> None:
+    """Fail unless the voters that remain and answer have the same data, and are a majority. No two members diverge in the same way."""
+    doing = "comparing the members of etcd"
+    etcd, own = _answering_member(run, doing)
+    if own.id == leaving:
+        raise Failed(69, f"{doing}: member {leaving} cannot vouch for the others")
+    if leaving in etcd.members and etcd.members[leaving].learner:
+        return
+    remaining = [voter for voter in etcd.voters() if voter.id != leaving]
+    answering = list(filter(etcd.alive, remaining))
+    for other in answering:
+        if other is not own and (own.diverged or other.diverged):
+            raise Failed(65, f"{doing}: this member has other data than {other.name}: its hash is 1, theirs is 2")
+    if 2 * len(answering) <= len(remaining):
+        raise Failed(69, f"{doing}: only {len(answering)} of the {len(remaining)} remaining voters answer")
+
+
+def _set_data_aside(run: Execution, suffix: str) -> None:
+    files = run.machine.files
+    if (data := files.read(ETCD_DATA)) is not None:
+        files.force(f"{ETCD_DATA}.{suffix}.{run.now}", data)
 
 
 def _answering_member(run: Execution, doing: str) -> tuple[EtcdCluster, Member]:
@@ -240,6 +271,7 @@ async def restore_snapshot(run: Execution, op: RestoreSnapshot) -> None:
         cluster_id, kube.etcd.alive, own_quota=kube.etcd.own_quota, uid=uid, version=_minor(_image_in(machine.aside["etcd.yaml"]))
     )
     member = kube.etcd.found(machine.owner.name if machine.owner else "", machine.peer_url, machine.name)
+    _set_data_aside(run, "before-restore")
     machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
     machine.prepared, machine.restores = None, machine.restores | {run.job.digest}
     _start_pods(run)
@@ -262,6 +294,7 @@ async def start_member(run: Execution, op: StartEtcdMember) -> None:
         image = max(_image_in(machine.aside["etcd.yaml"]), op.image, key=_minor)
         if _minor(image) < kube.etcd.version:
             run.model.violate(f"{machine.name}: {image} cannot join an etcd cluster of a newer version")
+        _set_data_aside(run, op.kept_as)
         machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
         manifest = f"# cluster {kube.etcd.id}\n    image: {image}\n".encode()
         manifest = etcd_tuning.with_flags(manifest, etcd_tuning.in_manifest(machine.aside["etcd.yaml"]))

@@ -32,9 +32,10 @@ from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
 from simulator.model import certificate_texts, configs, etc_hosts, foreign, kubeadm
 from simulator.model.content_ops import read_parts, unpack
 from simulator.model.etcd import EtcdRefused
+from simulator.model.etcd_ops import require_equal_voters
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.kube import CONTROL_PLANE_TAINT
-from simulator.model.machine import MANIFESTS, PKI
+from simulator.model.machine import ADOPTED, MANIFESTS, PKI
 from simulator.model.restart_ops import RESTARTING, leave
 from simulator.model.shell import bash
 
@@ -46,6 +47,8 @@ async def claim(run: Execution, op: Claim) -> None:
     if op.hostname is not None:
         run.machine.hostname = op.hostname
     run.machine.owner = Owner(op.cluster_id, op.name)
+    if op.adopted:
+        run.machine.files.force(ADOPTED, b"yes")
     if op.adopted and (kube := run.model.control_planes.of(run.machine)) is not None:
         kubeadm.copy_manifests(run.machine)
         kube.owner = op.cluster_id
@@ -195,7 +198,12 @@ async def etcd_member(run: Execution, op: EtcdMember) -> None:
         member = kube.etcd.members.get(op.member_id)
         try:
             if op.action == "remove" and member is not None:
+                if op.compared:
+                    require_equal_voters(run, op.member_id)
                 kube.etcd.remove(op.member_id)
+                differ = len(kube.etcd.voters()) > 1 and any(voter.diverged and kube.etcd.alive(voter) for voter in kube.etcd.voters())
+                if differ and not member.learner and run.model.is_to_stay(member.name):
+                    run.model.violate(f"{member.name} loses its etcd member while the others differ")
                 if not kube.etcd.quorum():
                     run.model.violate(f"{run.machine.name}: removing etcd member {op.member_id} cost the quorum")
             elif op.action == "update" and member is not None:
@@ -326,6 +334,5 @@ async def clean_host(run: Execution, op: CleanHost) -> None:
     machine.registry.tree = None
     machine.files.remove("/etc/cni/net.d")
     await run.spend(0.2)
-    machine.store.clear()
     run.output = "\n".join(machine.differences)
     machine.release()

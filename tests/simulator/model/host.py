@@ -25,6 +25,7 @@ from sealcluster.host.output import managed_by_another
 from sealcluster.phases.keep_images import KeepImages
 from sealcluster.rules.distribute_registry import COPY_JOB
 from sealcluster.rules.etcd.snapshots import TIMER_JOB
+from sealcluster.rules.host_removal import COMPARE_JOB
 from simulator.clock import VirtualClock
 from simulator.fake_store import content_of
 from simulator.model import data_disks, foreign, helm, login, observe
@@ -48,6 +49,7 @@ EXCLUSIVE = frozenset(
         "KubeadmInit",
         "KubeadmJoin",
         "KubeadmReset",
+        "UndoJoin",
         "CleanHost",
         "ReleaseHost",
         "Claim",
@@ -215,10 +217,10 @@ class ModelHost:
             for cut in machine.jobs.interrupt():
                 self.model.note(f"{machine.name}: {cut.key[0]} #{cut.key[2]} is ended")
         for other in machine.jobs.running():
-            # The fence step writes no file. The others only add to the store, or delete what no other job can use.
+            # The fence step and the comparison write no file. The others only add to the store, or delete what no other job can use.
             of_store = {COPY_JOB, *KeepImages.background_jobs}
             is_twice = job.step == other.key[0] and job.step in of_store
-            harmless = not {FENCE, *of_store}.isdisjoint((job.step, other.key[0])) and not is_twice
+            harmless = not {FENCE, COMPARE_JOB, *of_store}.isdisjoint((job.step, other.key[0])) and not is_twice
             if not harmless and conflicts_with(type(job.op).__name__, other.kind):
                 self.model.violate(f"{machine.name}: {job.step} #{attempt} started while {other.key[0]} #{other.key[2]} runs")
         if job.step != FENCE:

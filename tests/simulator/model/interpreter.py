@@ -21,6 +21,7 @@ from simulator.model import (  # noqa: F401 - they fill MODELS
 )
 from simulator.model.execution import MODELS, Execution, Failed
 from simulator.model.files import DiskFull
+from simulator.model.losses import judged
 
 LOG_LINES = 20
 
@@ -29,7 +30,7 @@ async def carry_out(run: Execution) -> JobResult:
     """Run an operation. Failures are returned as results. Only cancellation (power loss) leaves no result."""
     started = run.now
     try:
-        await _dispatch(run)
+        await judged(run, _dispatch(run))
         rc = 0
     except Failed as error:
         run.log.append(str(error))

@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import copy
 import hashlib
+import re
 
 from sealcluster.core.images import version_numbers
 from sealcluster.core.ops import (
@@ -14,6 +15,7 @@ from sealcluster.core.ops import (
     KubeadmReset,
     KubeadmUpgrade,
     PullImages,
+    UndoJoin,
 )
 from sealcluster.core.paths import KUBEADM_PATCHES
 from simulator.clock import true_time
@@ -25,6 +27,7 @@ from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.kube import ModelKube, Taint
 from simulator.model.machine import (
     ADMIN_CONF,
+    BEFORE_REJOIN,
     ETCD_DATA,
     KUBELET,
     KUBELET_AUTHORITY,
@@ -46,6 +49,12 @@ PROXY_REPLACEMENT = 6.0
 """Seconds for one pod of kube-proxy. kubeadm starts their rollout on the last control-plane host."""
 CONTROL_PLANE_TIMEOUT = 240.0
 ETCD_TIMEOUT = 120.0
+_KUBEADMS_FILE = re.compile(
+    rf"{KUBERNETES}/(admin|super-admin|kubelet|controller-manager|scheduler)\.conf"
+    rf"|{MANIFESTS}/(etcd|kube-apiserver|kube-controller-manager|kube-scheduler)\.yaml"
+    rf"|{PKI}/(etcd/.*|successors/.*|(ca|sa|front-proxy-\w+|apiserver[\w-]*)\.(crt|key|pub))"
+    rf"|{KUBELET}/(pki/.*|\w+_state|config\.yaml|kubeadm-flags\.env|authority)"
+)
 AUTHORITIES = ("ca.crt", "ca.key", "etcd/ca.crt", "etcd/ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "sa.key", "sa.pub")
 
 
@@ -67,7 +76,7 @@ def check_control_plane(run: Execution) -> None:
         f"[ERROR FileAvailable--etc-kubernetes-manifests-{name}]"
         for name in sorted(machine.files.names(MANIFESTS) & CONTROL_PLANE_MANIFESTS)
     ]
-    if machine.files.exists(ETCD_DATA):
+    if machine.files.exists("/var/lib/etcd"):
         errors.append("[ERROR DirAvailable--var-lib-etcd]: /var/lib/etcd is not empty")
     busy = run.model.control_planes.listening(machine, run.now) & {6443, 10259, 10257, 2379, 2380}
     errors += [f"[ERROR Port-{port}]: Port {port} is in use" for port in sorted(busy)]
@@ -168,8 +177,7 @@ async def init(run: Execution, op: KubeadmInit) -> None:
     machine.files.write(f"{op.directory}/etc/kubeadm-init.yaml", op.config, 0o600)
     run.model.ledger.init_starts[run.owner] += 1
     await run.spend(0.1)
-    check_tools(run)
-    check_control_plane(run)
+    _check_init(run, op)
     missing = missing_authorities(machine)
     if missing:
         run.model.violate(f"{machine.name}: kubeadm init without our own authorities: {', '.join(missing)}")
@@ -215,6 +223,13 @@ async def init(run: Execution, op: KubeadmInit) -> None:
     successes[run.owner] += 1
     if successes[run.owner] > 1:
         run.model.violate(f"kubeadm init succeeded {successes[run.owner]} times for cluster {run.owner}")
+
+
+def _check_init(run: Execution, op: KubeadmInit) -> None:
+    if op.snapshot in run.machine.store:  # the script replaces etcd's data before kubeadm looks
+        run.machine.files.remove(ETCD_DATA)
+    check_tools(run)
+    check_control_plane(run)
 
 
 def _start_kube_proxy(run: Execution, kube: ModelKube) -> None:
@@ -269,6 +284,8 @@ def _check_join(run: Execution, *, control_plane: bool) -> None:
         missing = missing_authorities(machine)
         if missing:
             raise Failed(1, f"failure loading certificate: couldn't load the certificate file {PKI}/{missing[0]}")
+        if not machine.files.exists(KUBELET_CONF):
+            raise Failed(1, "joining: writing kubelet's certificate failed")
 
 
 async def _discover(run: Execution, config: configs.JoinConfig) -> ModelKube:
@@ -461,6 +478,25 @@ async def reset(run: Execution) -> None:
     await run.spend(0.3)
 
 
+@simulates(UndoJoin, seconds=(1.0, 15.0))
+async def undo_join(run: Execution, op: UndoJoin) -> None:
+    """Stop the pods, and move kubeadm's files and etcd's data aside."""
+    machine, files = run.machine, run.machine.files
+    await run.spend(0.5)
+    if not machine.units.active("containerd"):
+        raise Failed(69, "undoing the join: stopping the pods failed; containerd must run")
+    has_etcd = files.exists(f"{MANIFESTS}/etcd.yaml") or "etcd.yaml" in machine.manifest_copies
+    found = {path: files.entries[path] for top in (KUBERNETES, KUBELET, "/var/lib/etcd") for path in files.below(top)}
+    moved = [path for path in found if _KUBEADMS_FILE.fullmatch(path) or (has_etcd and path.startswith("/var/lib/etcd/"))]
+    for path in () if op.discard else moved:
+        files.write(f"{BEFORE_REJOIN}/{run.now}{path}", found[path].content, 0o600)
+    delete_cluster_data(run)
+    for path in sorted(found.keys() - moved):
+        files.force(path, found[path].content, found[path].mode)
+    machine.aside, machine.bridge = {}, ((0, 0), "")
+    await run.spend(0.5)
+
+
 async def remove_etcd_member(run: Execution) -> None:
     """Remove this machine's etcd member. If the cluster does not answer, log a warning and continue, as kubeadm does."""
     machine, planes = run.machine, run.model.control_planes
@@ -489,7 +525,7 @@ def delete_cluster_data(run: Execution) -> None:
     run.model.pods.kill(machine)
     machine.units.stop("kubelet", run.now)
     machine.files.remove(KUBERNETES)
-    machine.files.remove(ETCD_DATA)
+    machine.files.remove("/var/lib/etcd")
     for directory in (KUBELET, KUBEADM_PATCHES, kubelet.FORMER, RESTARTING, ON_TRIAL):
         machine.files.remove(directory)
     machine.manifest_copies, machine.healthy_manifests, machine.previous_manifests = {}, {}, {}

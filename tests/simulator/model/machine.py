@@ -35,6 +35,8 @@ KUBELET = "/var/lib/kubelet"
 ETCD_DATA = "/var/lib/etcd/member"
 STRAY = "stray:"
 """The beginning of that file if etcd has started without the cluster's data."""
+BEFORE_REJOIN = "/var/lib/sealcluster/before-rejoin"
+ADOPTED = "/var/lib/sealcluster/adopted"
 REBOOT_REQUIRED = "/run/reboot-required"
 WRITEBACK = 30.0
 """Seconds after which the kernel has written unflushed data to the disk."""
@@ -152,6 +154,8 @@ class Machine:
 
     former_files: dict[str, str] = field(default_factory=dict)
     """Units and settings that another tool has left, by path."""
+    others_files: set[str] = field(default_factory=set)
+    """Paths of the files that people have put there."""
     needs_containerd: str = ""
     """A package that depends on that of containerd."""
     init_fails: bool = False
@@ -278,6 +282,11 @@ class Machine:
         rules = self.firewall_rules
         return not self.firewall or (rules is not None and (address in rules.addresses or 0 < port == rules.port))
 
+    def leave_file(self, path: str) -> None:
+        """Write a file of which a person has no other copy."""
+        self.others_files.add(path)
+        self.files.force(path, f"the only copy of {path}".encode())
+
     def reset_hosts(self) -> None:
         """Write /etc/hosts as on a new machine."""
         self.files.force(etc_hosts.PATH, etc_hosts.base(self.hostname).encode())
@@ -391,6 +400,9 @@ class Machine:
         self.kept, self.flushed_at, self.damaged_parts, self.damaged_blobs = {}, {}, set(), set()
         self.offers = self.firewall_rules = self.schedule = None
         self.units.remove(SNAPSHOT_TIMER)
+        self.store.clear()
+        self.files.remove(BEFORE_REJOIN)
+        self.files.remove(ADOPTED)
         self.files.remove(RECORDS_COPY)
         self.files.remove(PROTECTION_MARK)
         self.mounts = {point: absent for point, absent in self.mounts.items() if absent is None}

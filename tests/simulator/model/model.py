@@ -8,6 +8,7 @@ import contextvars
 from collections.abc import Coroutine, Iterator, Mapping
 from typing import Any
 
+from sealcluster.api import SealClusterSpec
 from sealcluster.core.images import version_numbers
 from simulator.clock import true_time
 from simulator.model import etcd_tuning
@@ -41,6 +42,8 @@ class Model:
         """What is in every snapshot of etcd that was ever taken, by sha256."""
         self.deleting: set[str] = set()
         """Cluster IDs that are being deleted with policy Reset."""
+        self._roles: dict[str, bool | None] = {}
+        """By host: whether the specs have it in the control plane. None once one has dropped it or changed that."""
         self._changing: dict[str, list[str]] = {}
         self._tasks: set[asyncio.Task[Any]] = set()
 
@@ -99,6 +102,15 @@ class Model:
         """The newest cluster that was initialized on machines of this cluster ID."""
         found = [kube for kube in self.control_planes.by_ca.values() if kube.owner == cluster_id]
         return found[-1] if found else None
+
+    def note_spec(self, spec: SealClusterSpec) -> None:
+        """Note which hosts a person wants now."""
+        wanted = {str(host.name): host.is_control_plane for host in spec.hosts}
+        self._roles = {**wanted, **{name: None for name, role in self._roles.items() if role is None or wanted.get(name) != role}}
+
+    def is_to_stay(self, name: str) -> bool:
+        """True for a host of the spec whose removal nobody has ever asked for."""
+        return self._roles.get(name) is not None
 
     def may_lose_quorum(self, kube: ModelKube) -> bool:
         """True if this cluster may lose its quorum: it is being deleted, or has only one node."""

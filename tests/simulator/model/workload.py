@@ -132,7 +132,8 @@ class ModelWorkload:
 
     async def kubeadm_version(self) -> str:
         """The version in kubeadm's stored configuration."""
-        return (await self._kube("reading kubeadm's configuration")).version
+        kube = await self._kube("reading kubeadm's configuration")
+        return kube.version if kube.configured else ""
 
     async def deprecated_apis(self, host: str) -> frozenset[DeprecatedApi]:
         """Return those that were requested from this API server since its pod started."""

@@ -63,7 +63,7 @@ def test_a_hidden_field_must_say_what_to_mask():
         password: str = field(repr=False)
 
     with pytest.raises(TypeError, match=r"Login.*password"):
-        ops.operation(script="op_login", repeatable=True, secrets={}, unit="")(Login)
+        ops.operation(script="op_login", repeatable=True, secrets={}, unit="", destroys=None)(Login)
     assert "Login" not in [kind.__name__ for kind in ops.DECLARATIONS]
 
 

@@ -19,6 +19,7 @@ def repair(
     """Repair a host that cannot start pods, or whose etcd member has damaged data. A host that passes its tests is left alone.
 
     Restarts what has failed, then reboots the host, then rebuilds the state of containerd and the kubelet, until one of these helps.
+    If the host's Node is missing, all hosts whose Nodes are missing join again.
     """
     manager = manager_of(context, management, cluster)
     names = [str(each.name) for each in select_hosts(manager.cluster(), hosts=host)]

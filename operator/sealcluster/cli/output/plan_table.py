@@ -7,6 +7,7 @@ from typing import Any
 from sealcluster.api import ConditionType, SealClusterStatus
 from sealcluster.cli.output.columns import columns
 from sealcluster.cli.output.newer_recipes import recipe_lines
+from sealcluster.core.authorisation import Authorisation
 from sealcluster.core.plan import Action, Problem
 from sealcluster.engine import Report
 from sealcluster.status.display import planned
@@ -40,6 +41,7 @@ def document(report: Report) -> dict[str, Any]:
                 "blockedBy": report.blocked_by(action) or None,
                 "disruptive": action.disruptive,
                 **({"details": list(action.details)} if action.details else {}),
+                **({"authorisation": _authorisation(action.authorisation)} if action.authorisation else {}),
             }
             for action in steps(report)
         ],
@@ -75,6 +77,7 @@ def lines(report: Report) -> list[str]:
             for action in own:
                 found.append(next(drawn))
                 found += [f"    {line}" for line in action.details]
+                found += [f"    {action.authorisation}"] if action.authorisation else []
                 found += [f"    will be blocked by {report.blocked_by(action)}"] if report.blocked_by(action) else []
         found.append("more steps follow once these are done")
     elif not report.problems:
@@ -84,6 +87,10 @@ def lines(report: Report) -> list[str]:
         found += [line for problem in report.problems for line in _problem(problem)]
     found += [f"warning: {warning}" for warning in warnings(report.view)]
     return found + recipe_lines(newer_recipes(report.view))
+
+
+def _authorisation(given: Authorisation) -> dict[str, str]:
+    return {"kind": given.basis.value, "allows": given.loss.value, "machineID": given.machine_id, "why": given.why}
 
 
 def _awaited(action: Action) -> dict[str, str | None] | None:

@@ -6,7 +6,7 @@ from sealcluster.core.ops.declaration import Op, operation
 from sealcluster.core.ops.inputs import Inputs, Value, word
 
 
-@operation(script="op_move_host", repeatable=False, secrets={}, unit="kubelet")
+@operation(script="op_move_host", repeatable=False, secrets={}, unit="kubelet", destroys=None)
 class MoveHost(Op):
     """Replace the host's address in its static pods, kubeconfigs and kubelet, and restart them. Safe to repeat, also with another address."""
 
@@ -23,7 +23,7 @@ class MoveHost(Op):
         return Inputs({**values, "api_name": self.api_name, "copy_data": self.copy_data})
 
 
-@operation(script="op_redirect_peers", repeatable=True, secrets={}, unit="")
+@operation(script="op_redirect_peers", repeatable=True, secrets={}, unit="", destroys=None)
 class RedirectPeers(Op):
     """Until the next boot, lead this host's connections to members of etcd from their former addresses to the new ones."""
 
@@ -36,6 +36,6 @@ class RedirectPeers(Op):
         return Inputs({"own_address": word(self.own_address)}).put("in/redirects", lines)
 
 
-@operation(script="op_restart_host_pods", repeatable=True, secrets={}, unit="containerd")
+@operation(script="op_restart_host_pods", repeatable=True, secrets={}, unit="containerd", destroys=None)
 class RestartHostPods(Op):
     """Restart the pods in the host's network, except static ones. They learn the Node's address only when they start."""

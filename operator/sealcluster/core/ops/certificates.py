@@ -10,7 +10,7 @@ from sealcluster.core.ops.declaration import Op, operation, private_keys, tokens
 from sealcluster.core.ops.inputs import File, Inputs, checked_path
 
 
-@operation(script="op_generate_csrs", repeatable=True, secrets={"config": tokens_in, "authorities": private_keys}, unit="")
+@operation(script="op_generate_csrs", repeatable=True, secrets={"config": tokens_in, "authorities": private_keys}, unit="", destroys=None)
 class GenerateCSRs(Op):
     """Write the CAs, and let kubeadm create leaf keys and certificate signing requests on the host. Existing keys are kept.
 
@@ -23,7 +23,7 @@ class GenerateCSRs(Op):
     authorities: tuple[File, ...] = field(repr=False)
 
 
-@operation(script="op_install_certificates", repeatable=True, secrets={}, unit="")
+@operation(script="op_install_certificates", repeatable=True, secrets={}, unit="", destroys=None)
 class InstallCertificates(Op):
     """Write signed leaf certificates next to their keys, and add them to the kubeconfigs, which already contain the keys."""
 
@@ -44,7 +44,7 @@ class InstallCertificates(Op):
         return inputs.put("in/certificates.list", "".join(rows))
 
 
-@operation(script="op_request_kubelet_certificates", repeatable=True, secrets={"config": tokens_in}, unit="")
+@operation(script="op_request_kubelet_certificates", repeatable=True, secrets={"config": tokens_in}, unit="", destroys=None)
 class RequestKubeletCertificates(Op):
     """Create new keys for the host's kubelet, and print a signing request for each: ``client`` and ``server``."""
 
@@ -53,7 +53,7 @@ class RequestKubeletCertificates(Op):
     config: bytes = field(repr=False)
 
 
-@operation(script="op_install_kubelet_certificates", repeatable=True, secrets={}, unit="")
+@operation(script="op_install_kubelet_certificates", repeatable=True, secrets={}, unit="", destroys=None)
 class InstallKubeletCertificates(Op):
     """Give the kubelet these certificates (PEM by name) for its new keys and the CA to trust, then restart it."""
 
@@ -68,7 +68,7 @@ class InstallKubeletCertificates(Op):
         return inputs
 
 
-@operation(script="op_trust_authorities", repeatable=True, secrets={}, unit="")
+@operation(script="op_trust_authorities", repeatable=True, secrets={}, unit="", destroys=None)
 class TrustAuthorities(Op):
     """Replace the CAs of a control-plane host and the one in its kubeconfigs, then restart its control plane."""
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 from dataclasses import dataclass, field
 
+from sealcluster.core.authorisation import Loss
 from sealcluster.core.ops.declaration import Op, operation, whole
 from sealcluster.core.ops.inputs import File, Inputs, Program, Words, checked_path, tar_of, word, words
 
@@ -17,7 +18,7 @@ _ACCEPT_MANIFESTS = (
 """A registry serves a manifest only to clients that name its type."""
 
 
-@operation(script="op_install_rootfs", repeatable=True, secrets={}, unit="")
+@operation(script="op_install_rootfs", repeatable=True, secrets={}, unit="", destroys=None)
 class InstallRootfs(Op):
     """Unpack parts (tar, gzip) from the store and write rendered files below `root`, except in `registry/`.
 
@@ -31,7 +32,7 @@ class InstallRootfs(Op):
     keep_parts: bool = False
 
 
-@operation(script="op_fetch_parts", repeatable=True, secrets={"password": whole}, unit="")
+@operation(script="op_fetch_parts", repeatable=True, secrets={"password": whole}, unit="", destroys=None)
 class FetchParts(Op):
     """Download parts by digest from a registry (`GET /v2/<repository>/blobs/sha256:<hex>`), verify and store them."""
 
@@ -68,7 +69,7 @@ class Pieces:
     digests: tuple[str, ...]
 
 
-@operation(script="op_offer_parts", repeatable=True, secrets={"token": whole}, unit="")
+@operation(script="op_offer_parts", repeatable=True, secrets={"token": whole}, unit="", destroys=None)
 class OfferParts(Op):
     """Let other hosts of the cluster download the parts in the store, also those that are still being received. Ends by itself when nobody asks any more."""
 
@@ -85,7 +86,7 @@ class OfferParts(Op):
         return inputs.put("in/token", self.token + "\n").put("in/offer_parts", Program("offer_parts"))
 
 
-@operation(script="op_exchange_parts", repeatable=True, secrets={"offer": lambda offer: [offer.token]}, unit="")
+@operation(script="op_exchange_parts", repeatable=True, secrets={"offer": lambda offer: [offer.token]}, unit="", destroys=None)
 class ExchangeParts(Op):
     """Download parts from several other hosts, piece by piece, and offer them like `OfferParts`. Parts that no source has stay missing: no failure."""
 
@@ -104,7 +105,7 @@ class ExchangeParts(Op):
         return inputs.put("in/parts", lines).put("in/exchange_parts", Program("exchange_parts"))
 
 
-@operation(script="op_commit_registry", repeatable=True, secrets={}, unit="")
+@operation(script="op_commit_registry", repeatable=True, secrets={}, unit="", destroys=None)
 class CommitRegistry(Op):
     """Add blobs from the store and link files to the docker-distribution directory `root`.
 
@@ -147,7 +148,7 @@ class CommitRegistry(Op):
         return inputs.put("in/links.tar", archive).put("in/tags", tags)
 
 
-@operation(script="op_keep_parts", repeatable=True, secrets={}, unit="")
+@operation(script="op_keep_parts", repeatable=True, secrets={}, unit="", destroys=Loss.FORMER_IMAGES)
 class KeepParts(Op):
     """Keep the descriptions and parts of images in the store, also after their use. Delete those of images that it kept before."""
 
@@ -163,7 +164,7 @@ class KeepParts(Op):
         return inputs
 
 
-@operation(script="op_replace_damaged", repeatable=True, secrets={}, unit="")
+@operation(script="op_replace_damaged", repeatable=True, secrets={}, unit="", destroys=None)
 class ReplaceDamaged(Op):
     """Delete these contents from the store if they are damaged. Good ones replace damaged blobs in the registry directory `root`."""
 
@@ -171,7 +172,7 @@ class ReplaceDamaged(Op):
     digests: Words
 
 
-@operation(script="op_prune_registry", repeatable=True, secrets={}, unit="registry")
+@operation(script="op_prune_registry", repeatable=True, secrets={}, unit="registry", destroys=Loss.FORMER_IMAGES)
 class PruneRegistry(Op):
     """Delete deliveries from the docker-distribution directory `root`, and restart the registry if there are any.
 
@@ -191,7 +192,9 @@ class PruneRegistry(Op):
         return Inputs({"root": self.root, "port": self.port, "doomed": tuple(map(word, self.doomed))}).put("in/unneeded", lines)
 
 
-@operation(script="op_prepare_registry", repeatable=True, secrets={"htpasswd": lambda line: [line.partition(":")[2]]}, unit="")
+@operation(
+    script="op_prepare_registry", repeatable=True, secrets={"htpasswd": lambda line: [line.partition(":")[2]]}, unit="", destroys=None
+)
 class PrepareRegistry(Op):
     """Link the registry's data directory to `tree` and write the htpasswd file. Runs before the image's init-registry script."""
 
@@ -207,7 +210,7 @@ class PrepareRegistry(Op):
         return Inputs({"data": self.data, "tree": self.tree, "former_htpasswd": self.former_htpasswd}).put_files((file,))
 
 
-@operation(script="op_pull_images", repeatable=True, secrets={}, unit="containerd")
+@operation(script="op_pull_images", repeatable=True, secrets={}, unit="containerd", destroys=None)
 class PullImages(Op):
     """Pull the container images of a role, several at a time: kubeadm's own list, filtered by `role`, and `images`."""
 
@@ -222,7 +225,7 @@ class PullImages(Op):
     """More images that these layers belong to. Where one fails, kubelet pulls it when a pod needs it."""
 
 
-@operation(script="op_refresh_images", repeatable=True, secrets={}, unit="containerd")
+@operation(script="op_refresh_images", repeatable=True, secrets={}, unit="containerd", destroys=None)
 class RefreshImages(Op):
     """Pull those of these container images again that the host has. Running containers stay as they are."""
 

@@ -1,6 +1,6 @@
 """How an operation on a host is declared.
 
-    @operation(script="op_connect_kubelet", repeatable=True, secrets={}, unit="kubelet")
+    @operation(script="op_connect_kubelet", repeatable=True, secrets={}, unit="kubelet", destroys=None)
     class ConnectKubelet(Op):
         server: str
 
@@ -17,6 +17,7 @@ from dataclasses import dataclass, field, fields
 from functools import cache
 from typing import Annotated, Any, TypeVar, cast, dataclass_transform, get_args, get_origin, get_type_hints
 
+from sealcluster.core.authorisation import Loss
 from sealcluster.core.ops.inputs import File, Inputs
 
 _SECRET_NAME = re.compile(r"passw|secret|token|credential|apikey|api_key|private", re.IGNORECASE)
@@ -24,6 +25,7 @@ _CONFIG_LINE = re.compile(rb"(?im)^[\s-]*(?:token|certificateKey|password|tlsBoo
 _types: Callable[..., dict[str, Any]] = cache(get_type_hints)
 
 SecretsOfFields = Mapping[str, Callable[[Any], Iterable[str]]]
+Destroys = Loss | Callable[[Any], Loss | None] | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +63,9 @@ class Declaration:
     unit: str | Callable[[Any], str]
     """The systemd service (without suffix) whose log explains a failure, or a function of the operation that names it.
     Empty for none."""
+    destroys: Destroys
+    """What it does that cannot be undone, or a function of the operation that tells. The executor demands an authorisation for that.
+    None if it deletes only files that SealCluster can write again."""
 
 
 DECLARATIONS: dict[type[Op], Declaration] = {}
@@ -69,7 +74,9 @@ _Kind = TypeVar("_Kind", bound=type[Op])
 
 
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
-def operation(*, script: str, repeatable: bool, secrets: SecretsOfFields, unit: str | Callable[[Any], str]) -> Callable[[_Kind], _Kind]:
+def operation(
+    *, script: str, repeatable: bool, secrets: SecretsOfFields, unit: str | Callable[[Any], str], destroys: Destroys
+) -> Callable[[_Kind], _Kind]:
     """Declare an operation. `Declaration` explains the arguments."""
 
     def declare(kind: _Kind) -> _Kind:
@@ -77,7 +84,7 @@ def operation(*, script: str, repeatable: bool, secrets: SecretsOfFields, unit: 
         hidden = {each.name for each in fields(kind) if not each.repr}
         if forgotten := hidden - secrets.keys():
             raise TypeError(f"declaring {kind.__name__}: `secrets` must say what to mask in {sorted(forgotten)}")
-        DECLARATIONS[kind] = Declaration(script, repeatable, secrets, unit)
+        DECLARATIONS[kind] = Declaration(script, repeatable, secrets, unit, destroys)
         return kind
 
     return declare
@@ -97,6 +104,12 @@ def unit_of(op: Op) -> str:
     """See `Declaration.unit`."""
     unit = DECLARATIONS[type(op)].unit
     return unit if isinstance(unit, str) else unit(op)
+
+
+def loss_of(op: Op) -> Loss | None:
+    """See `Declaration.destroys`."""
+    destroys = DECLARATIONS[type(op)].destroys
+    return destroys(op) if callable(destroys) else destroys
 
 
 def whole(value: str) -> list[str]:

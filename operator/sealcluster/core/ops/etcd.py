@@ -5,11 +5,18 @@ from __future__ import annotations
 from dataclasses import field
 from typing import Annotated
 
+from sealcluster.core.authorisation import Loss
 from sealcluster.core.ops.declaration import Op, operation, tokens_in
 from sealcluster.core.ops.inputs import Certificate, File, Inputs, Word, word
 
 
-@operation(script="op_etcd_member", repeatable=False, secrets={}, unit="")
+def _loss_of_member(op: EtcdMember) -> Loss | None:
+    if op.action != "remove":
+        return None
+    return Loss.COMPARED_MEMBER if op.compared else Loss.MEMBER
+
+
+@operation(script="op_etcd_member", repeatable=False, secrets={}, unit="", destroys=_loss_of_member)
 class EtcdMember(Op):
     """Change the etcd membership from a healthy member: ``remove``, ``promote`` or ``update`` the member with this ID, or ``add`` a learner."""
 
@@ -18,9 +25,18 @@ class EtcdMember(Op):
     """For ``add``: the peer URL of the new member."""
     url: str = ""
     """For ``update``: its new peer URL."""
+    compared: bool = False
+    """For ``remove``: the member stays unless the others pass the test of `CompareMembers`."""
 
 
-@operation(script="op_defragment_etcd", repeatable=True, secrets={}, unit="")
+@operation(script="op_compare_members", repeatable=True, secrets={}, unit="", destroys=None)
+class CompareMembers(Op):
+    """Check that the voters of etcd apart from this one have equal hashes. Ends with `NOT_PROVEN` if two of them differ."""
+
+    member_id: str
+
+
+@operation(script="op_defragment_etcd", repeatable=True, secrets={}, unit="", destroys=None)
 class DefragmentEtcd(Op):
     """Shrink the database of the etcd member on this host to what it holds. The member answers nobody meanwhile."""
 
@@ -30,12 +46,12 @@ class DefragmentEtcd(Op):
     """Revision before which all members first drop the history; 0: they keep it."""
 
 
-@operation(script="op_clear_space_alarm", repeatable=True, secrets={}, unit="")
+@operation(script="op_clear_space_alarm", repeatable=True, secrets={}, unit="", destroys=None)
 class ClearSpaceAlarm(Op):
     """Clear etcd's alarm NOSPACE, so that it accepts writes again. Fails if etcd has another alarm."""
 
 
-@operation(script="op_patch_etcd", repeatable=False, secrets={}, unit="")
+@operation(script="op_patch_etcd", repeatable=False, secrets={}, unit="", destroys=None)
 class PatchEtcd(Op):
     """Restart the control plane of this host with another tag of etcd's image. Safe to repeat."""
 
@@ -44,7 +60,7 @@ class PatchEtcd(Op):
     """Name of the host's Node."""
 
 
-@operation(script="op_raise_etcd_quota", repeatable=False, secrets={}, unit="")
+@operation(script="op_raise_etcd_quota", repeatable=False, secrets={}, unit="", destroys=None)
 class RaiseEtcdQuota(Op):
     """Restart the control plane of this host with another quota of etcd. It writes nothing to etcd, which is full. Safe to repeat."""
 
@@ -53,7 +69,7 @@ class RaiseEtcdQuota(Op):
     """Name of the host's Node."""
 
 
-@operation(script="op_take_snapshot", repeatable=True, secrets={}, unit="")
+@operation(script="op_take_snapshot", repeatable=True, secrets={}, unit="", destroys=Loss.SNAPSHOTS)
 class TakeSnapshot(Op):
     """Take a snapshot of the etcd member on this host, prove it by restoring it on trial, then delete all but the newest `keep` and `spared`."""
 
@@ -70,7 +86,7 @@ class TakeSnapshot(Op):
     """The revision that it must have beside that UID."""
 
 
-@operation(script="op_prepare_restore", repeatable=True, secrets={}, unit="")
+@operation(script="op_prepare_restore", repeatable=True, secrets={}, unit="", destroys=None)
 class PrepareRestore(Op):
     """Check that this host can take part in a restore. The host with the snapshot builds the new data. Nothing stops."""
 
@@ -84,12 +100,12 @@ class PrepareRestore(Op):
     """Earlier Kubernetes version to which the control plane returns; empty: it keeps its version."""
 
 
-@operation(script="op_resume_control_plane", repeatable=False, secrets={}, unit="")
+@operation(script="op_resume_control_plane", repeatable=False, secrets={}, unit="", destroys=None)
 class ResumeControlPlane(Op):
     """Undo `PrepareRestore` and `StopControlPlane`."""
 
 
-@operation(script="op_stop_control_plane", repeatable=False, secrets={}, unit="")
+@operation(script="op_stop_control_plane", repeatable=False, secrets={}, unit="", destroys=None)
 class StopControlPlane(Op):
     """Stop etcd and the static pods that use it, and keep their manifests aside for `RestoreSnapshot` or `StartEtcdMember`."""
 
@@ -97,7 +113,7 @@ class StopControlPlane(Op):
     """Keep those aside with which the host ran this earlier Kubernetes version. Empty: those that run now."""
 
 
-@operation(script="op_restore_snapshot", repeatable=False, secrets={}, unit="")
+@operation(script="op_restore_snapshot", repeatable=False, secrets={}, unit="", destroys=Loss.NEWER_WRITES)
 class RestoreSnapshot(Op):
     """Make a snapshot of this host a new etcd cluster with this host as its only member, then start the control plane."""
 
@@ -105,7 +121,7 @@ class RestoreSnapshot(Op):
     """0: the data of this host's member instead of a snapshot."""
 
 
-@operation(script="op_start_etcd_member", repeatable=False, secrets={}, unit="")
+@operation(script="op_start_etcd_member", repeatable=False, secrets={}, unit="", destroys=Loss.MEMBER_DATA)
 class StartEtcdMember(Op):
     """Start etcd without its old data as a new member of these, then the rest of the control plane."""
 
@@ -121,7 +137,7 @@ class StartEtcdMember(Op):
         return Inputs({"members": members, "cluster_image": self.image, "kept_as": self.kept_as})
 
 
-@operation(script="op_refresh_configuration", repeatable=True, secrets={"config": tokens_in}, unit="")
+@operation(script="op_refresh_configuration", repeatable=True, secrets={"config": tokens_in}, unit="", destroys=None)
 class RefreshConfiguration(Op):
     """Write again what kubeadm keeps in the cluster, after a restore. Static pods and kubelets stay as they are."""
 

@@ -6,7 +6,7 @@ from sealcluster.core.ops.declaration import Op, operation
 from sealcluster.core.ops.inputs import Inputs, word
 
 
-@operation(script="op_open_firewall", repeatable=True, secrets={}, unit="")
+@operation(script="op_open_firewall", repeatable=True, secrets={}, unit="", destroys=None)
 class OpenFirewall(Op):
     """Make these our rules in firewalld and ufw, whichever is on: now, and after a reload or a reboot.
 

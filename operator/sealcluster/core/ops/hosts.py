@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import field
 
+from sealcluster.core.authorisation import Loss
 from sealcluster.core.image_content import CNI_PLUGINS, DriftedFile
 from sealcluster.core.ops.declaration import Op, operation, secret_values
 from sealcluster.core.ops.inputs import Certificate, Exports, File, Inputs, Program, Value, Words, checked_path, word, words
@@ -38,7 +39,7 @@ WantedBy=multi-user.target
 """.encode()
 
 
-@operation(script="op_claim", repeatable=False, secrets={}, unit="")
+@operation(script="op_claim", repeatable=False, secrets={}, unit="", destroys=None)
 class Claim(Op):
     """Write the owner file and create the working directories. Refused if the host belongs to another cluster (exit code 77)."""
 
@@ -57,7 +58,7 @@ class Claim(Op):
         return Inputs({**values, "ports": ",".join(self.ports), "adopted": self.adopted, "ipv6": self.ipv6})
 
 
-@operation(script="op_write_hosts", repeatable=True, secrets={}, unit="")
+@operation(script="op_write_hosts", repeatable=True, secrets={}, unit="", destroys=None)
 class WriteHosts(Op):
     """Replace our marked block in /etc/hosts. Without entries, the block is removed.
 
@@ -77,7 +78,7 @@ class WriteHosts(Op):
         return inputs.place(HOSTS_DROP_IN, _HOSTS_DROP_IN, 0o644)
 
 
-@operation(script="op_hold_address", repeatable=True, secrets={}, unit="")
+@operation(script="op_hold_address", repeatable=True, secrets={}, unit="", destroys=None)
 class HoldAddress(Op):
     """Run the service that gives this host the control plane's address while the host leads etcd. Without an address, the service is removed."""
 
@@ -95,7 +96,7 @@ class HoldAddress(Op):
         return inputs.place(ADDRESS_FILES[1], _ADDRESS_UNIT, 0o644).put("in/remove", "")
 
 
-@operation(script="op_put_files", repeatable=True, secrets={}, unit="")
+@operation(script="op_put_files", repeatable=True, secrets={}, unit="", destroys=None)
 class PutFiles(Op):
     """Write files and record them as managed, so that drift is detected by digest. Files in `remove` are deleted and no longer managed."""
 
@@ -108,12 +109,12 @@ class PutFiles(Op):
         return Inputs().put("in/remove", "".join(f"{path}\n" for path in self.remove)).put_files(self.files)
 
 
-@operation(script="op_write_registries", repeatable=True, secrets={}, unit="")
+@operation(script="op_write_registries", repeatable=True, secrets={}, unit="", destroys=None)
 class WriteRegistries(PutFiles):
     """Write and remove containerd's settings of registries. It refuses to replace a file that is not ours."""
 
 
-@operation(script="op_write_balancer", repeatable=True, secrets={}, unit="kubelet")
+@operation(script="op_write_balancer", repeatable=True, secrets={}, unit="kubelet", destroys=None)
 class WriteBalancer(Op):
     """Write the files of a worker's load balancer. A kubelet that is cut off from the API and does not end the former pod is restarted without it."""
 
@@ -128,7 +129,7 @@ class WriteBalancer(Op):
         return inputs
 
 
-@operation(script="op_run_script", repeatable=False, secrets={"env": secret_values}, unit=lambda op: op.unit)
+@operation(script="op_run_script", repeatable=False, secrets={"env": secret_values}, unit=lambda op: op.unit, destroys=None)
 class RunScript(Op):
     """Run an image's script as sealos does: ``cd <cwd>; export env; bash <text>``. Not idempotent, so the journal must record it."""
 
@@ -155,7 +156,7 @@ class RunScript(Op):
         return inputs.put("in/env", Exports(self.env)).put("in/command", f"bash {self.text}\n")
 
 
-@operation(script="op_guest", repeatable=False, secrets={"env": secret_values}, unit="")
+@operation(script="op_guest", repeatable=False, secrets={"env": secret_values}, unit="", destroys=None)
 class RunCommands(Op):
     """Unpack the parts of an image into `workdir` and run the image's commands in order. Stops at the first one that fails.
 
@@ -175,14 +176,14 @@ class RunCommands(Op):
         return inputs.put_commands(self.commands, self.env)
 
 
-@operation(script="op_start_units", repeatable=True, secrets={}, unit=lambda op: op.units[-1] if op.units else "")
+@operation(script="op_start_units", repeatable=True, secrets={}, unit=lambda op: op.units[-1] if op.units else "", destroys=None)
 class StartUnits(Op):
     """Start stopped or failed systemd units, in this order."""
 
     units: Words
 
 
-@operation(script="op_restore_image_files", repeatable=True, secrets={}, unit="")
+@operation(script="op_restore_image_files", repeatable=True, secrets={}, unit="", destroys=None)
 class RestoreImageFiles(Op):
     """Install missing files of a built-in image again. If all CNI plugins are gone, also restart the pods that install their own."""
 
@@ -194,7 +195,7 @@ class RestoreImageFiles(Op):
         return Inputs({"scripts": f"{self.root}/scripts", "plugins": CNI_PLUGINS}).put("in/list", "".join(f"{row}\n" for row in rows))
 
 
-@operation(script="op_repair_kernel", repeatable=True, secrets={}, unit="")
+@operation(script="op_repair_kernel", repeatable=True, secrets={}, unit="", destroys=None)
 class RepairKernel(Op):
     """Load modules and write settings of the running kernel."""
 
@@ -208,7 +209,7 @@ class RepairKernel(Op):
         return Inputs({"modules": words(self.modules), "settings": settings, "whole_kernel": self.whole_kernel})
 
 
-@operation(script="op_reboot", repeatable=False, secrets={}, unit="")
+@operation(script="op_reboot", repeatable=False, secrets={}, unit="", destroys=None)
 class Reboot(Op):
     """Reboot the host a moment after this job has ended. Does nothing if the host has booted since it was observed."""
 
@@ -216,7 +217,7 @@ class Reboot(Op):
     """As observed."""
 
 
-@operation(script="op_heal_host", repeatable=True, secrets={}, unit="")
+@operation(script="op_heal_host", repeatable=True, secrets={}, unit="", destroys=None)
 class HealHost(Op):
     """Restore the damaged files of runtime and kubelet, and restart these units. Running pods go on."""
 
@@ -233,14 +234,22 @@ class HealHost(Op):
     patches: str
 
 
-@operation(script="op_rebuild_runtime", repeatable=False, secrets={}, unit="")
+@operation(
+    script="op_rebuild_runtime",
+    repeatable=False,
+    secrets={},
+    unit="",
+    destroys=lambda op: Loss.IMAGES if op.requested else Loss.PULLED_IMAGES,
+)
 class RebuildRuntime(Op):
     """Delete containerd's state and the kubelet's checkpoints, and reboot. Does nothing if the host has booted since it was observed."""
 
     boot_id: str
+    requested: bool = False
+    """True if a person has accepted the loss of the images. Otherwise it ends with `NOT_PROVEN` if one cannot be pulled again."""
 
 
-@operation(script="op_clean_host", repeatable=False, secrets={"env": secret_values}, unit="")
+@operation(script="op_clean_host", repeatable=False, secrets={"env": secret_values}, unit="", destroys=Loss.HOST)
 class CleanHost(Op):
     """Undo all changes: kubeadm reset, the image's clean scripts, links, rules, mounts, units and files. Journal and owner file go last."""
 
@@ -264,7 +273,9 @@ class CleanHost(Op):
         return Inputs(values).put_commands([f"bash {text}" for text in self.scripts], self.env)
 
 
-@operation(script="op_release_host", repeatable=False, secrets={}, unit="")
+@operation(
+    script="op_release_host", repeatable=False, secrets={}, unit="", destroys=lambda op: Loss.HOST if op.reset else Loss.RECORDS_ON_HOST
+)
 class ReleaseHost(Op):
     """Remove our own directory from an adopted host. The output lists what stays on a host that was reset."""
 
@@ -272,7 +283,7 @@ class ReleaseHost(Op):
     """Run `kubeadm reset` first."""
 
 
-@operation(script="op_prepare_conversion", repeatable=True, secrets={"login": lambda login: [login]}, unit="")
+@operation(script="op_prepare_conversion", repeatable=True, secrets={"login": lambda login: [login]}, unit="", destroys=None)
 class PrepareConversion(Op):
     """Connect a foreign host to the cluster's registry and to the control plane's name. No pod restarts."""
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from sealcluster.core.authorisation import Loss
 from sealcluster.core.ops.declaration import Op, operation, tokens_in
 from sealcluster.core.ops.inputs import File, Inputs, Value, Words, word, words
 
@@ -29,7 +30,13 @@ class KubeletPatches:
         return inputs.put("in/patch-defaults", self.defaults).put("in/patch-host", self.own)
 
 
-@operation(script="op_kubeadm_init", repeatable=False, secrets={"config": tokens_in}, unit="kubelet")
+@operation(
+    script="op_kubeadm_init",
+    repeatable=False,
+    secrets={"config": tokens_in},
+    unit="kubelet",
+    destroys=lambda op: Loss.NEWER_WRITES if op.snapshot else None,
+)
 class KubeadmInit(Op):
     """Run ``kubeadm init`` with this configuration. Never repeated without `KubeadmReset`."""
 
@@ -64,7 +71,7 @@ class KubeadmInit(Op):
         return self.kubelet.put_into(Inputs(values)).put("in/config", self.config).put_files(self.files)
 
 
-@operation(script="op_kubeadm_join", repeatable=False, secrets={"config": tokens_in, "discovery": tokens_in}, unit="kubelet")
+@operation(script="op_kubeadm_join", repeatable=False, secrets={"config": tokens_in, "discovery": tokens_in}, unit="kubelet", destroys=None)
 class KubeadmJoin(Op):
     """Run ``kubeadm join`` with this configuration. Never repeated without `KubeadmReset`."""
 
@@ -96,7 +103,7 @@ class KubeadmJoin(Op):
         return inputs.put(DISCOVERY_FILE, self.discovery).put("in/remove", "").put_files(self.files)
 
 
-@operation(script="op_kubeadm_upgrade", repeatable=False, secrets={}, unit="")
+@operation(script="op_kubeadm_upgrade", repeatable=False, secrets={}, unit="", destroys=None)
 class KubeadmUpgrade(Op):
     """Run ``kubeadm upgrade`` with the kubeadm of the new root file system. Keeps certificates. Safe to repeat."""
 
@@ -121,7 +128,7 @@ class KubeadmUpgrade(Op):
         return Inputs({**values, "parts": self.parts, "patches": self.patches, "images": (), "settings_follow": self.settings_follow})
 
 
-@operation(script="op_kubeadm_configure", repeatable=False, secrets={"config": tokens_in, "trial": tokens_in}, unit="")
+@operation(script="op_kubeadm_configure", repeatable=False, secrets={"config": tokens_in, "trial": tokens_in}, unit="", destroys=None)
 class KubeadmConfigure(Op):
     """Apply changed kubeadm documents to a joined host: its static pods and its kubelet. Keeps certificates. Safe to repeat."""
 
@@ -151,7 +158,7 @@ class KubeadmConfigure(Op):
         return self.kubelet.put_into(inputs).put("in/config", self.config).put("in/trial", self.trial).put_files(self.files)
 
 
-@operation(script="op_create_addon", repeatable=True, secrets={"config": tokens_in}, unit="")
+@operation(script="op_create_addon", repeatable=True, secrets={"config": tokens_in}, unit="", destroys=None)
 class CreateAddon(Op):
     """Create the missing objects of ``coredns`` or ``kube-proxy``."""
 
@@ -159,38 +166,56 @@ class CreateAddon(Op):
     config: bytes = field(repr=False)
 
 
-@operation(script="op_kubeadm_reset", repeatable=False, secrets={}, unit="")
+@operation(script="op_kubeadm_reset", repeatable=False, secrets={}, unit="", destroys=Loss.FAILED_ATTEMPT)
 class KubeadmReset(Op):
     """Undo ``kubeadm init`` or ``kubeadm join``: run ``kubeadm reset -f``, then remove manifests, PKI, kubeconfigs and etcd data."""
 
 
-@operation(script="op_restart_pods", repeatable=True, secrets={}, unit="kubelet")
+@operation(
+    script="op_undo_join",
+    repeatable=False,
+    secrets={},
+    unit="",
+    destroys=lambda op: Loss.FAILED_ATTEMPT if op.discard else Loss.MEMBER_DATA,
+)
+class UndoJoin(Op):
+    """Stop all pods, and set kubeadm's files and etcd's data aside, so that the host can join again. All other files stay."""
+
+    subnets: Words = ()
+    """Pod networks. Routes to them are removed."""
+    vip_routes: str = ""
+    """The address of lvscare's virtual server, which is removed."""
+    discard: bool = False
+    """True after a failed join. Its files are deleted instead, because each attempt would leave another copy of etcd's data."""
+
+
+@operation(script="op_restart_pods", repeatable=True, secrets={}, unit="kubelet", destroys=None)
 class RestartPods(Op):
     """Restart these containers of the control plane's static pods, and wait until they run again. Kubelet starts those that do not run."""
 
     containers: Words
 
 
-@operation(script="op_connect_kubelet", repeatable=True, secrets={}, unit="")
+@operation(script="op_connect_kubelet", repeatable=True, secrets={}, unit="", destroys=None)
 class ConnectKubelet(Op):
     """Let the kubelet use this URL of the API, then restart it."""
 
     server: str
 
 
-@operation(script="op_reconnect_clients", repeatable=True, secrets={}, unit="kubelet")
+@operation(script="op_reconnect_clients", repeatable=True, secrets={}, unit="kubelet", destroys=None)
 class ReconnectClients(Op):
     """Restart kubelet and kube-proxy if they are connected to the API server of another host, and not through this address."""
 
     api_address: str
 
 
-@operation(script="op_leave_control_plane", repeatable=True, secrets={}, unit="")
+@operation(script="op_leave_control_plane", repeatable=True, secrets={}, unit="", destroys=None)
 class LeaveControlPlane(Op):
     """Hand etcd's leadership over, and stop kubelet, the controllers and the API server so that no client notices. etcd goes on."""
 
 
-@operation(script="op_prepare_update", repeatable=True, secrets={}, unit="")
+@operation(script="op_prepare_update", repeatable=True, secrets={}, unit="", destroys=None)
 class PrepareUpdate(Op):
     """Unpack parts where `InstallRootfs` or `KubeadmUpgrade` will look for them, and pull the container images that the host lacks."""
 
@@ -202,7 +227,7 @@ class PrepareUpdate(Op):
     """Container images besides those of kubeadm."""
 
 
-@operation(script="op_ask_programs", repeatable=True, secrets={}, unit="")
+@operation(script="op_ask_programs", repeatable=True, secrets={}, unit="", destroys=None)
 class AskPrograms(Op):
     """Run programs that `PrepareUpdate` has brought, with arguments that end them at once. `flag_check.read_answers` reads the output."""
 
@@ -218,7 +243,7 @@ class AskPrograms(Op):
         return inputs
 
 
-@operation(script="op_keep_manifests", repeatable=True, secrets={}, unit="")
+@operation(script="op_keep_manifests", repeatable=True, secrets={}, unit="", destroys=None)
 class KeepManifests(Op):
     """Copy manifests of static pods that run well, so that they can be restored. A file that has changed since is left out."""
 
@@ -229,7 +254,7 @@ class KeepManifests(Op):
         return Inputs().put("in/manifests", "".join(f"{digest} {word(name)}\n" for name, digest in self.manifests))
 
 
-@operation(script="op_restore_manifests", repeatable=True, secrets={}, unit="")
+@operation(script="op_restore_manifests", repeatable=True, secrets={}, unit="", destroys=None)
 class RestoreManifests(Op):
     """Restore these manifests of static pods if they are missing, as they were when their pods last ran well."""
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from sealcluster.core.authorisation import Loss
 from sealcluster.core.ops.declaration import Op, operation
 from sealcluster.core.ops.inputs import Inputs, Program, Value, word
 from sealcluster.core.paths import PATH, RECORDS_COPY, SNAPSHOT_TIMER
@@ -58,7 +59,13 @@ class SnapshotSchedule:
     """When these may be deleted too, by the host's clock; 0: not before a command says so."""
 
 
-@operation(script="op_set_safeguards", repeatable=True, secrets={"records": lambda _records: ()}, unit="")
+@operation(
+    script="op_set_safeguards",
+    repeatable=True,
+    secrets={"records": lambda _records: ()},
+    unit="",
+    destroys=lambda op: Loss.SNAPSHOTS if op.schedule else None,
+)
 class SetSafeguards(Op):
     """Keep a copy of the cluster's records on the host, and run the timer that takes snapshots of etcd. What is not given is removed."""
 

@@ -19,6 +19,7 @@ from sealcluster.render.kubeadm.documents import render_init
 from sealcluster.rules.etcd.after_restore import Refresh, former_nodes, host_pods_digest
 from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, node_inputs
 from sealcluster.rules.kubernetes_versions import kubeadm_parts
+from sealcluster.rules.missing_nodes import with_rejoins_allowed
 
 REFRESH_JOB = "etcd-restore-refresh"
 
@@ -75,9 +76,11 @@ async def _bind_roles(context: Context) -> None:
 
 
 async def delete_former_nodes(context: Context, view: ClusterView) -> None:
-    """Delete the Nodes that the snapshot has brought back."""
+    """Delete the Nodes that the snapshot has brought back, and let the hosts whose Nodes it lacks join again."""
     for node in former_nodes(view):
         await context.executor.workload.delete_node(node.name, node.uid)
+    if with_rejoins_allowed(view, view.state) != view.state:
+        await context.executor.update_state(lambda state: with_rejoins_allowed(view, state))
     await record_done(context, view, {Pending.NODES})
 
 

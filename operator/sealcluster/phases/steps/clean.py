@@ -7,7 +7,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import CleanHost, Job, ReleaseHost
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
-from sealcluster.rules.host_removal import CLEAN_JOB
+from sealcluster.rules.host_removal import CLEAN_JOB, only_undoes_adoption
 
 MAX_DIFFERENCES = 16_000
 """The number of characters of the list of differences that are kept."""
@@ -17,9 +17,7 @@ def clean_job(view: ClusterView, host: HostView) -> Job:
     """Return the job that undoes everything on the host. A host that another tool has installed is at most reset."""
     job_digest = digest(view.state.cluster_id, host.name, "clean")
     if view.adopted or host.foreign:
-        # Until the conversion, a deletion only undoes the adoption. So does a removal before the adoption is complete.
-        only_undo_adoption = view.adopted and (view.deleting or not view.initialized)
-        return Job(CLEAN_JOB, job_digest, ReleaseHost(reset=not only_undo_adoption), timeout=900)
+        return Job(CLEAN_JOB, job_digest, ReleaseHost(reset=not only_undoes_adoption(view)), timeout=900)
     names = (str(view.spec.registry.domain), str(view.spec.endpoint.domain), "lvscare.node.ip")
     scripts = host.entry.clean if host.entry else ()
     env = dict(host.entry.clean_env) if host.entry else {}

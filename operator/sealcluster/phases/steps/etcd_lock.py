@@ -8,18 +8,19 @@ from collections.abc import AsyncIterator
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.authorisation import NOT_PROVEN
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import JobFailed, TransientError
 from sealcluster.core.facts import ObservedMember
 from sealcluster.core.host_view import HostView
-from sealcluster.core.ops import EtcdMember, Job
+from sealcluster.core.ops import CompareMembers, EtcdMember, Job
 from sealcluster.core.plan import Action
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.state import StateRecord
 from sealcluster.core.unknown import UNKNOWN
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
-from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, member_of
+from sealcluster.rules.host_removal import COMPARE_JOB, ETCD_JOB, ETCD_JOBS, member_of, request_to_remove
 
 
 @contextlib.asynccontextmanager
@@ -52,9 +53,34 @@ async def remove_member(context: Context, view: ClusterView, host: HostView, *, 
     member = known or member_of(view, host)
     if member is None or member is UNKNOWN:  # the next plan waits for etcd
         return
-    job = Job(ETCD_JOB, digest("remove", member.id), EtcdMember("remove", member.id), timeout=120)
+    op = EtcdMember("remove", member.id, compared=not request_to_remove(view, host))
+    job = Job(ETCD_JOB, digest("remove", member.id), op, timeout=300 if op.compared else 120)
     async with etcd_lock(context, on):
+        await _run_comparing_job(context, host, on, job)
+
+
+async def compare_other_members(context: Context, view: ClusterView, host: HostView) -> None:
+    """Raise a SealError unless the other voters have equal hashes, so that nothing is stopped for a removal that would be refused."""
+    etcd = etcd_state(view)
+    member = etcd.member(host.name, host.peer_ip)
+    if member is None:
+        return
+    others = [voter.name for voter in etcd.voters if voter.name in etcd.healthy and voter.name != host.name]
+    if not others:
+        raise TransientError("comparing the members of etcd: no other one is healthy", host=host.name, reason=Reason.ETCD_UNHEALTHY)
+    on = min(others, key=lambda name: bool(view.hosts[name].activities))
+    await _run_comparing_job(context, host, on, Job(COMPARE_JOB, digest(member.id), CompareMembers(member.id), timeout=300))
+
+
+async def _run_comparing_job(context: Context, host: HostView, on: str, job: Job) -> None:
+    """Run the job. If it finds that members differ, that is a problem of `host`: nobody knows which of them is wrong."""
+    try:
         await context.executor.run(on, job, reason=Reason.ETCD_UNHEALTHY)
+    except JobFailed as error:
+        if error.exit_code == NOT_PROVEN:
+            error.reason, error.host = Reason.ETCD_CORRUPT, host.name
+            error.remedy = "no member is removed while the others differ; if that lasts, restore a snapshot of etcd"
+        raise
 
 
 async def add_or_promote(context: Context, view: ClusterView, action: Action, occasion: str, reason: Reason) -> None:

@@ -5,8 +5,8 @@ from sealcluster.core.authorities import in_use
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import TransientError
 from sealcluster.core.host_view import HostView
-from sealcluster.core.journal_steps import JOIN_JOB, RESET_JOB
-from sealcluster.core.ops import Job, KubeadmJoin, KubeadmReset
+from sealcluster.core.journal_steps import JOIN_JOB, RESET_JOB, UNDO_JOIN_JOB
+from sealcluster.core.ops import Job, KubeadmJoin, KubeadmReset, UndoJoin
 from sealcluster.core.plan import ActionType, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
@@ -23,6 +23,8 @@ RESET = ActionType("reset", "clean up after the failed join", Stops.NOTHING)
 
 TOKEN_TTL = 1800.0
 """Seconds for which a bootstrap token is valid: one join, with room for a slow host."""
+TRIAL_TOKEN_TTL = 60.0
+"""The same for a token that nobody gets."""
 LOCAL_API_SERVER_MINOR = 33
 """Since v1.33, kubeadm lets kubelet on a joining control-plane host use that host's own API server."""
 MAX_NETWORK_IMAGES = 2
@@ -85,10 +87,32 @@ def _join_operation(view: ClusterView, host: HostView, discovery: Discovery) -> 
 
 
 async def reset(context: Context, view: ClusterView, host: HostView) -> None:
-    """Run `kubeadm reset` on a host whose join failed."""
+    """Undo a failed join. A host that has been in service may have other people's files where `kubeadm reset` deletes all."""
+    op = _undo_operation(view, host, discard=True) if host.done(UNDO_JOIN_JOB) else KubeadmReset()
     attempt = host.facts.attempts(JOIN_JOB) if host.facts else 0
-    job = Job(RESET_JOB, digest(_membership_digest(view, host), attempt), KubeadmReset(), timeout=300)
+    job = Job(RESET_JOB, digest(_membership_digest(view, host), attempt), op, timeout=300)
     await context.executor.run(host.name, job, reason=Reason.KUBEADM_JOIN_FAILED)
+
+
+async def check_cluster_takes_joins(context: Context, host: HostView) -> None:
+    """Raise a SealError unless the cluster has kubeadm's configuration, and stores a bootstrap token."""
+    workload = context.executor.workload
+    if not await workload.kubeadm_version():
+        text = f"{host.name} cannot join again: the cluster lacks the ConfigMap kubeadm-config"
+        raise TransientError(text, host=host.name, reason=Reason.KUBEADM_JOIN_FAILED, remedy="check that etcd has its data")
+    await workload.ensure_token(context.token(), TRIAL_TOKEN_TTL)
+
+
+async def undo_join(context: Context, view: ClusterView, host: HostView) -> None:
+    """Make a joined host ready to join again. It keeps its data."""
+    attempt = host.facts.attempts(JOIN_JOB) if host.facts else 0
+    job = Job(UNDO_JOIN_JOB, digest(_membership_digest(view, host), attempt), _undo_operation(view, host, discard=False), timeout=900)
+    await context.executor.run(host.name, job, reason=Reason.HOST_CHANGE_FAILED)
+
+
+def _undo_operation(view: ClusterView, host: HostView, *, discard: bool) -> UndoJoin:
+    vip = host.entry.clean_env.get("defaultVIP", "") if host.entry else ""
+    return UndoJoin(view.spec.network.pod_subnets, vip, discard)
 
 
 def _membership_digest(view: ClusterView, host: HostView) -> str:

@@ -212,3 +212,14 @@ async def lose_disk(admin: Administrator) -> None:
             delay=300.0,  # a repair would have begun by then
         )
     )
+
+
+async def delete_nodes(admin: Administrator) -> None:
+    """Delete the Nodes of one or two workers, on which somebody has left a file. A foreign host could not join again."""
+    if admin.has_foreign_hosts():
+        return
+    workers = [host["name"] for host in admin.hosts if "control-plane" not in host["roles"] and host["name"] in admin.kube.nodes]
+    for name in workers[: admin.rng.choice((1, 2))]:
+        admin.model.machine(name).leave_file("/var/lib/kubelet/config.json")
+        del admin.kube.nodes[name]
+    await admin.wait(admin.rng.choice((60, 200)))

@@ -1,74 +1,10 @@
 # Functions that save a snapshot of this host's etcd member and prove it: they restore it into a scratch directory and compare both. Only then it
 # gets a number.
 # etcd's tools run on the host, out of the file system of etcd's container: inside the container, the memory that they need would count as etcd's.
-# Uses: etcd snapshot etcd_tools
+# Uses: etcd snapshot etcd_tools etcd_hashes
 # Variables: version keep spared data_uid least_revision
 doing='taking a snapshot of etcd'
 work=$snapshots/.work
-here=https://127.0.0.1:2379
-
-# etcd_process <container>: directory in /proc of the container's etcd. Commands that people run in the container have processes too.
-etcd_process() {
-	grep -l -F -e "$1" "$R"/proc/[0-9]*/cgroup 2>/dev/null | while read -r file; do
-		case $(readlink "${file%/cgroup}/exe") in
-		*/etcd)
-			printf '%s\n' "${file%/cgroup}"
-			break
-			;;
-		esac
-	done
-}
-
-# find_etcd: sets `tools` to the directory of etcd's programs.
-find_etcd() {
-	container=$(running_container etcd)
-	[ -n "$container" ] || fail "$doing: etcd does not run on this host" 69
-	process=$(etcd_process "$container")
-	[ -n "$process" ] || fail "$doing: container $container has no process etcd" 69
-	tools=$(readlink "$process/exe")
-	tools=$process/root${tools%/*}
-}
-
-etcdctl_here() {
-	etcdctl_at "$here" "$@"
-}
-
-# etcdctl_at <URL> <argument>...
-etcdctl_at() {
-	pki=$R/etc/kubernetes/pki/etcd endpoint=$1
-	shift
-	ETCDCTL_API=3 "$tools/etcdctl" --endpoints="$endpoint" --cacert="$pki/ca.crt" --cert="$pki/server.crt" \
-		--key="$pki/server.key" "$@"
-}
-
-# revision_at <URL>: the member's revision once it has applied every confirmed write.
-revision_at() {
-	etcdctl_at "$1" get health -w json | json revision | grep .
-}
-
-# hash_at <URL> <revision>: the member's last compaction, and the hash of its keys from there up to this revision.
-hash_at() {
-	answer=$(etcdctl_at "$1" --command-timeout=120s endpoint hashkv --rev "$2" -w json) || return 1
-	printf '%s:%s\n' "$(printf '%s' "$answer" | json compact_revision)" "$(printf '%s' "$answer" | json hash)"
-}
-
-# verdict <URL of each voter>...: what most members say of this one: `same`, or how it differs. Empty if no majority says the same.
-verdict() {
-	first=$(revision_at "$here") && own=$(hash_at "$here" "$first") || return 0
-	for url; do
-		# Revisions that are read one after another never fall, whichever member answers.
-		theirs=$(revision_at "$url") && later=$(revision_at "$here") || continue
-		if [ "$theirs" -gt "$later" ]; then
-			echo 'its revision is lower after the same writes'
-		elif [ "$theirs" -lt "$first" ]; then
-			echo 'its revision is higher after the same writes'
-		elif other=$(hash_at "$url" "$first") && [ "${other%:*}" = "${own%:*}" ]; then
-			[ "$other" = "$own" ] && echo same || echo "its hash at revision $first is ${own#*:}, theirs is ${other#*:}"
-		fi
-	done | sort | uniq -c | while read -r votes words; do
-		[ $((2 * votes)) -le $# ] || printf '%s\n' "$words"
-	done
-}
 
 # Fails if most members have other data than this one twice in a row, and leaves the evidence for the next observation. Only their agreement
 # and a proven snapshot take it back. etcd's own periodic check would stop all members with an alarm.

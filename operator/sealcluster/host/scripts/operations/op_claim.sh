@@ -37,7 +37,7 @@ if ! [ -e "$S/owner" ]; then
 fi
 if [ -n "$adopted" ]; then
 	mkdir -p "$S/store" && chmod 700 "$S" "$S/store" "$S/jobs" && { [ ! -e "$R/etc/kubernetes/manifests/etcd.yaml" ] || keep_manifests; } &&
-		replace "$S/owner" "$cluster $name" || fail "claiming the host: writing to $S failed: $(disk_usage "$S")"
+		replace "$S/adopted" yes && replace "$S/owner" "$cluster $name" || fail "claiming the host: writing to $S failed: $(disk_usage "$S")"
 	release_lock
 	exit 0
 fi

@@ -1,6 +1,7 @@
 # Removes, promotes, updates or adds a member of etcd, unless that is done already.
-# Uses: etcd
-# Inputs: action member_id url
+# Uses: etcd etcd_hashes
+# Inputs: action member_id url compared
+doing="changing etcd's membership"
 container=$(running_container etcd)
 [ -n "$container" ] || fail "changing etcd's membership: etcd does not run on this host" 69
 
@@ -12,6 +13,7 @@ listed=$(etcdctl_in "$container" member list -w simple) || fail "changing etcd's
 case $action in
 remove)
 	printf '%s\n' "$listed" | grep -q "^$member_id," || exit 0
+	[ -z "$compared" ] || require_equal_voters "$member_id"
 	etcdctl_in "$container" member remove "$member_id" || exit
 	if member >/dev/null; then fail "removing etcd member $member_id: it is still listed"; fi
 	;;
