@@ -1,13 +1,17 @@
-"""The state record and the description of an image, as 0.1.0 has stored them."""
+"""The state record and the description of an image, as 0.1.0 and 0.2.0 have stored them."""
 
 from labkit.manifests import ROOT
+from sealcluster.api import APPROVE_REMOVAL_ANNOTATION
 from sealcluster.core.kept_images import description_digest, parse_description
 from sealcluster.core.ports.power import System
 from sealcluster.core.state import Cause, StateRecord, Step
 from sealcluster.rules.power.proof import reading_of
+from sealcluster.rules.removal_approval import unapproved_removal
+from sealcluster.rules.running_spec import accepted_spec
 
 FOLDER = ROOT / "tests/golden/formats/cc3347f3"
 TEXT = (FOLDER / "state.json").read_text()
+WITH_REMOVAL = (ROOT / "tests/golden/formats/99cd3660/state.json").read_text()
 
 
 def test_a_released_state_record_opens_whole_and_is_stored_unchanged():
@@ -26,3 +30,20 @@ def test_a_released_proof_of_a_bmc_still_finds_its_system():
 def test_a_released_description_opens_whole_and_keeps_the_digest_that_is_on_record():
     image = parse_description((FOLDER / "description.json").read_bytes())
     assert description_digest(image) == StateRecord.loads(TEXT).images["kubernetes"].description_of(image, "amd64")
+
+
+def test_a_released_record_with_a_repair_and_a_waiting_removal_opens_whole_and_is_stored_unchanged():
+    state = StateRecord.loads(WITH_REMOVAL)
+    assert state.dumps() == WITH_REMOVAL
+    records = (state, *state.inventory.values(), *state.treatments.values(), *state.images.values())
+    assert [record.unknown for record in records if record.unknown] == []
+    assert (state.is_treated("w1"), sorted(state.treatments["w1"].steps)) == (True, ["booted", "reboot", "rebuild", "restart"])
+    assert accepted_spec(state).dump() == state.accepted
+
+
+def test_the_approval_that_a_release_has_printed_stays_valid():
+    state = StateRecord.loads(WITH_REMOVAL)
+    accepted = accepted_spec(state)
+    spec = accepted.model_copy(update={"hosts": accepted.control_plane()})
+    assert unapproved_removal(state, spec, {}).digest == state.awaited_removal
+    assert unapproved_removal(state, spec, {APPROVE_REMOVAL_ANNOTATION: state.awaited_removal}) is None
