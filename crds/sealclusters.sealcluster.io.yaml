@@ -1842,6 +1842,17 @@ spec:
                     - Large
                     - Always
                     type: string
+                  removalPeriod:
+                    maxLength: 32
+                    type: string
+                    description: 'With removalApproval Large, the machines that were removed within this period count together
+                      with those that an edit removes, so that several small edits cannot add up to a large removal. Default:
+                      only workers that are still being removed count. Numbers with units, such as 1h30m: y (365 days), w,
+                      d, h, m (minutes) or s.'
+                    x-kubernetes-validations:
+                    - rule: self.matches("^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$")
+                      message: 'must be a duration such as 90s, 1h30m or 10y: whole numbers with y, w, d, h, m or s, more
+                        than zero'
                   task:
                     description: Script that runs once on every host, one host after another. Updates of Kubernetes, its settings
                       and a reboot share the same drain.

@@ -13,7 +13,7 @@ spec:
     user: root
     credentialsSecretRef: {name: lab-ssh}
     hostKeys: {policy: TrustOnFirstUse}   # lab machines are new: record their keys on the first connection
-  rollout: {removalApproval: Large}
+  rollout: {removalApproval: Large, removalPeriod: 24h}
   hosts:
   - {name: m1, address: 10.66.0.11, roles: [control-plane]}
   - {name: m2, address: 10.66.0.12, roles: [control-plane]}

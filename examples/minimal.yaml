@@ -10,7 +10,7 @@ spec:
   ssh:
     credentialsSecretRef: {name: hosts-ssh}
     hostKeys: {policy: TrustOnFirstUse}
-  rollout: {removalApproval: Large}
+  rollout: {removalApproval: Large, removalPeriod: 24h}
   hosts:
   - {name: cp-1, address: 192.0.2.11, roles: [control-plane]}
   - {name: worker-1, address: 192.0.2.21, roles: [worker]}

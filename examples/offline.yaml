@@ -11,7 +11,7 @@ spec:
   ssh:
     credentialsSecretRef: {name: hosts-ssh}
     hostKeys: {policy: TrustOnFirstUse}
-  rollout: {removalApproval: Large}
+  rollout: {removalApproval: Large, removalPeriod: 24h}
   hosts:
   - {name: node-1, address: 192.0.2.11, roles: [control-plane, registry]}
   - {name: node-2, address: 192.0.2.12, roles: [control-plane, registry]}

@@ -11,7 +11,7 @@ spec:
   ssh:
     credentialsSecretRef: {name: lab-ssh}
     hostKeys: {policy: TrustOnFirstUse}
-  rollout: {removalApproval: Large}
+  rollout: {removalApproval: Large, removalPeriod: 24h}
   hosts:
   - {name: m1, address: 10.66.0.11, roles: [control-plane]}
   kubeadm:

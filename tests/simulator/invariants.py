@@ -88,13 +88,25 @@ def broken_pod_network(sim: Simulation, report: Report) -> str:
     return ""
 
 
+def mistaken_resets(sim: Simulation) -> list[str]:
+    """Machines that are being cleaned although the spec wants them, under a name that another machine holds."""
+    owned = {machine.owner.name: machine for machine in sim.model.machines.values() if machine.owner is not None}
+    if sim.desired is None or sim.desired.deleting:
+        return []
+    addresses = {host.name: host.address for host in sim.desired.spec.hosts}
+    dropped = (machine for name, machine in owned.items() if name not in addresses)
+    cleaned = {machine.address: machine for machine in dropped if any(run.key[0] == "clean" for run in machine.jobs.running())}
+    mistaken = ((name, cleaned[address]) for name, address in addresses.items() if name in owned and address in cleaned)
+    return [f"{machine.name} is cleaned although the spec lists it as {name}, which it cannot become" for name, machine in mistaken]
+
+
 def check(sim: Simulation, report: Report) -> None:
     """Check one report. Records each broken invariant as a violation."""
     if broken := broken_pod_network(sim, report):
         sim.model.violate(broken)
     for claim in _false_claims(sim, report):
         sim.model.violate(claim)
-    for loss in set(lost_images(sim)).difference(sim.model.ledger.violations):
+    for loss in {*lost_images(sim), *mistaken_resets(sim)}.difference(sim.model.ledger.violations):
         sim.model.violate(loss)
     check_versions(sim.model, report.view.state.cluster_id)
     owners: dict[str, set[str]] = {}

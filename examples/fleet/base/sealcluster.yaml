@@ -20,4 +20,5 @@ spec:
   - {name: w2, address: 192.0.2.22, roles: [worker]}
   rollout:
     removalApproval: Large
+    removalPeriod: 24h
   deletionPolicy: Retain

@@ -179,6 +179,11 @@ class Rollout(ApiModel):
     Always: those that remove any host. A new name or role removes a host too. Default: Large if approval is Manual, else Never. The operator's
     settings may be stricter."""
 
+    removal_period: Duration | None = None
+    """With removalApproval Large, the machines that were removed within this period count together with those that an edit removes, so that
+    several small edits cannot add up to a large removal. Default: only workers that are still being removed count.
+    Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
+
     task: Task | None = None
     """Script that runs once on every host, one host after another. Updates of Kubernetes, its settings and a reboot share the same drain."""
 

@@ -1,12 +1,14 @@
-"""Which hosts an edit of the spec removes, and whether a person has to approve that.
+"""Which hosts an edit of the spec removes, whether that can end well, and whether a person has to approve it.
 
 The engine and `sealcluster validate` both ask here, so the check of a pull request agrees with the operator.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
+from sealcluster.api.field_errors import FieldError
 from sealcluster.api.hosts import Host
 from sealcluster.api.lifecycle import Approval, RemovalApproval
+from sealcluster.api.scalars import duration
 from sealcluster.api.spec import SealClusterSpec
 
 
@@ -15,6 +17,12 @@ def removal_approval(spec: SealClusterSpec) -> RemovalApproval:
     if spec.rollout.removal_approval is not None:
         return spec.rollout.removal_approval
     return RemovalApproval.LARGE if spec.rollout.approval is Approval.MANUAL else RemovalApproval.NEVER
+
+
+def removal_period(spec: SealClusterSpec) -> float:
+    """Returns the seconds over which removals add up by this spec; 0 if they do not."""
+    period = spec.rollout.removal_period
+    return duration(period).total_seconds() if period else 0.0
 
 
 def strictest(*policies: RemovalApproval) -> RemovalApproval:
@@ -27,22 +35,63 @@ def departures(before: SealClusterSpec, after: SealClusterSpec) -> tuple[str, ..
     return tuple(str(host.name) for host in _leaving(before.hosts, after))
 
 
-def is_large_removal(before: SealClusterSpec, after: SealClusterSpec, *, workers_under_way: int = 0) -> bool:
+def is_large_removal(
+    before: SealClusterSpec, after: SealClusterSpec, *, workers_under_way: int = 0, workers_back: int = 0, control_plane_removed: int = 0
+) -> bool:
     """Returns True if the edit shrinks the control plane, replaces several of its hosts, removes many workers, or keeps none of several hosts.
 
-    Many are more than one, and more than a quarter. `workers_under_way` counts those that earlier edits are still removing.
+    Many are more than one, and more than a quarter. The other arguments count the machines of earlier edits: workers that are leaving
+    or have left, workers that were reset and are in `before` again, and control-plane hosts.
     """
     leaving = _leaving(before.hosts, after)
     control_plane = sum(host.is_control_plane for host in leaving)
-    if control_plane > 1 or len(after.control_plane()) < len(before.control_plane()):
+    replaces_several = control_plane > 0 and control_plane + control_plane_removed > 1
+    if replaces_several or len(after.control_plane()) < len(before.control_plane()):
         return True
     if len(leaving) > 1 and len(leaving) == len(before.hosts):
         return True
     workers = len(leaving) - control_plane
     if not workers:
         return False
-    workers += workers_under_way
+    workers += workers_under_way + workers_back
     return workers > 1 and 4 * workers > len(before.workers()) + workers_under_way
+
+
+def impossible_removals(before: SealClusterSpec, after: SealClusterSpec) -> Iterator[FieldError]:
+    """Yields the reasons why the edit would reset hosts and then get stuck. No approval helps with these."""
+    yield from _shifted_names(before, after)
+    yield from _renamed_only_member(before, after)
+
+
+def _shifted_names(before: SealClusterSpec, after: SealClusterSpec) -> Iterator[FieldError]:
+    """Yields an error for each host that gets the address of one that leaves, as when a template numbers a shorter list.
+
+    The host that leaves is reset at that address. Hosts that stay may swap their addresses, because that resets none.
+    """
+    known, listed = {host.name for host in before.hosts}, {host.name for host in after.hosts}
+    dropped = {_ssh_server(before, host): host.name for host in before.hosts if host.name not in listed}
+    for index, host in enumerate(after.hosts):
+        former = dropped.get(_ssh_server(after, host))
+        if former is not None and host.name in known:
+            text = f"{host.name} gets the address {host.address} of {former}, whose removal would reset the machine there"
+            remedy = f"keep each machine's name or, if {host.name} really moves, remove {former} in an edit of its own first"
+            yield FieldError(f"spec.hosts[{index}].address", f"{text}: {remedy}")
+
+
+def _renamed_only_member(before: SealClusterSpec, after: SealClusterSpec) -> Iterator[FieldError]:
+    """Yields an error if the only control-plane host would have to leave before its own machine can replace it."""
+    if len(before.control_plane()) != 1 or len(after.control_plane()) != 1:
+        return
+    (old,), (new,) = before.control_plane(), after.control_plane()
+    has_same_node_address = old.internal_ip == new.internal_ip and bool(new.node_ip or not new.only_for_ssh)
+    is_same_machine = has_same_node_address or _ssh_server(before, old) == _ssh_server(after, new)
+    if is_same_machine and old.name != new.name:
+        text = f"a new name would reset {old.name}, which is the only control-plane host"
+        yield FieldError(f"spec.hosts[{after.hosts.index(new)}].name", f"{text}: keep its name, or add another control-plane host first")
+
+
+def _ssh_server(spec: SealClusterSpec, host: Host) -> tuple[str, int]:
+    return host.address, host.port or spec.ssh.port
 
 
 def _leaving(hosts: Sequence[Host], after: SealClusterSpec) -> list[Host]:

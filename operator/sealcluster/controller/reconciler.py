@@ -32,13 +32,15 @@ from sealcluster.controller.logs import log_crash
 from sealcluster.controller.phase_durations import PhaseDurations
 from sealcluster.controller.preflight_log import PreflightLog
 from sealcluster.controller.status_reporter import StatusReporter
-from sealcluster.core.errors import Fenced, SealError, TransientError
+from sealcluster.core.errors import Fenced, SealError, TerminalError, TransientError
 from sealcluster.core.masking import own_mask
 from sealcluster.core.plan import Problem
 from sealcluster.core.ports import Clock, Management
+from sealcluster.core.state import StateRecord
 from sealcluster.engine import Desired, Engine, Ports, Report
+from sealcluster.engine.admission import is_admitted
 from sealcluster.engine.polling import Pace
-from sealcluster.engine.state_store import created_from, immutable_values
+from sealcluster.engine.state_store import created_from, has_accepted_reset, immutable_values, record_retention
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.events import EventRecorder
 from sealcluster.kube.management import KubeManagement
@@ -223,20 +225,19 @@ class Reconciler:
         try:
             cluster = parse({**self.body, "status": {}})  # another release may have written values that this one does not know
         except InvalidSealCluster as error:
-            if meta.get("deletionTimestamp") and await self._needs_no_reset():
-                await self._release()
+            if meta.get("deletionTimestamp"):
+                await self._delete(None, error.errors)
             else:
                 await self._refuse(error.errors)
             return
         if cluster.deleting:
-            if await self._delete_without_engine(cluster):
-                return
-        else:
-            await self._update_finalizer(present=True)
-            if errors := await self._errors(cluster):
-                await self._refuse(errors)
-                return
-            self._accepted = cluster.spec
+            await self._delete(cluster)
+            return
+        await self._update_finalizer(present=True)
+        if errors := await self._errors(cluster):
+            await self._refuse(errors)
+            return
+        self._accepted = cluster.spec
         self._manage(cluster.spec)
 
     def _manage(self, spec: SealClusterSpec, refused: Problem | None = None) -> None:
@@ -351,49 +352,73 @@ class Reconciler:
         return validate_change(self._created_from, cluster.spec)
 
     # --- deletion ----------------------------------------------------------------------------------------------
-    async def _needs_no_reset(self) -> bool:
-        """For an unreadable object that is being deleted: True if no host has to be cleaned. Otherwise such an object could never be removed."""
-        return (self.body.get("spec") or {}).get("deletionPolicy") != "Reset" or not await self._has_state_record()
+    async def _delete(self, cluster: SealCluster | None, errors: Sequence[FieldError] = ()) -> None:
+        """Handle the object's deletion. `cluster` is None if the object is unreadable because of these `errors`.
 
-    async def _delete_without_engine(self, cluster: SealCluster) -> bool:
-        """Handle the deletion if no host has to be cleaned. Returns False if an engine is needed."""
-        if cluster.spec.deletion_policy is DeletionPolicy.RETAIN and not cluster.spec.paused:
+        A spec that waits or is refused may keep the hosts. Only an accepted one has them cleaned.
+        """
+        wants_reset = (self.body.get("spec") or {}).get("deletionPolicy") == DeletionPolicy.RESET
+        is_paused = cluster is not None and cluster.spec.paused
+        if not wants_reset and not is_paused:
             await self._retain()
-        elif self._engine is None and not await self._has_state_record():
-            # No host was ever touched, or an earlier operator was killed after purging the records. An engine would first create a state record,
-            # which the API server refuses in a namespace that is being deleted.
-            if cluster.spec.paused:
-                self._status.deleting(paused=True)
-            else:
-                await self._purge()
-                await self._release()
-        elif self.inside and cluster.spec.deletion_policy is DeletionPolicy.RESET:
+            return
+        record, _ = await self._management.load_state()
+        if record is None and self._engine is None:
+            await self._delete_untouched(is_paused=is_paused)
+            return
+        if record is not None and record.inventory:
+            errors = errors if cluster is None else await self._errors(cluster)
+            if not is_paused and not self._may_reset(None if errors else cluster, record):
+                await self._retain("deletionPolicy Reset is part of a spec that was never accepted, so ")
+                return
+        if self.inside and wants_reset:
             reset = command_line_remedy(self.name, f"sealcluster delete {self.name} --reset")
             keep = "to keep the cluster and delete only this object, set spec.deletionPolicy to Retain"
             await self._leave_to_command_line(f"the operator cannot clean the hosts on which it runs; {reset}; {keep}")
+        elif cluster is None or errors:
+            self._accepted = accepted_spec(record)  # the last valid spec may be one that waits
+            await self._refuse(errors)
         else:
-            return False
-        return True
+            self._manage(cluster.spec)
+
+    def _may_reset(self, valid: SealCluster | None, record: StateRecord) -> bool:
+        """Return True if the spec in force asks for the reset too, or if the engine will accept the `valid` object, which asks for it."""
+        if has_accepted_reset(record):
+            return True
+        return valid is not None and is_admitted(self._desired(valid.spec, None), record, self.adapters.clock.now())
+
+    async def _delete_untouched(self, *, is_paused: bool) -> None:
+        """Handle the deletion if no host was ever touched, or if an earlier operator was killed after purging the records.
+
+        An engine would first create a state record, which the API server refuses in a namespace that is being deleted.
+        """
+        if is_paused:
+            self._status.deleting(paused=True)
+        else:
+            await self._purge()
+            await self._release()
 
     async def _purge(self) -> None:
         await self._preflight.stop()
         await self._management.purge()
 
-    async def _retain(self) -> None:
+    async def _retain(self, why: str = "") -> None:
         self._status.deleting()  # before the first await, so that it is written together with the new generation
         await self._stop_engine()
         await self._management.keep_secrets(frozenset())  # nothing will be cleaned
         if FINALIZER in (self.body["metadata"].get("finalizers") or ()):
+            await self._record_retention()
             await self._events.record(
                 "Retained",
-                "the cluster keeps running. Its state record and CAs stay in Secrets: apply the same object to manage it again",
+                f"{why}the cluster keeps running. Its state record and CAs stay in Secrets: apply the same object to manage it again",
             )
         await self._release()
 
-    async def _has_state_record(self) -> bool:
-        """Return False if no host was ever touched for this cluster, or if all were released."""
-        record, _ = await self._management.load_state()
-        return record is not None
+    async def _record_retention(self) -> None:
+        try:
+            await record_retention(self._management)
+        except TerminalError as error:  # an unreadable record must not keep the object for ever
+            log.warning("recording that the cluster is retained: %s", error.message, extra=self._log_fields)
 
     async def _release(self) -> None:
         """Remove our finalizer. The status is reported as well, because another finalizer may keep the object."""

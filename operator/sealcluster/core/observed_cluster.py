@@ -208,8 +208,16 @@ class ObservedCluster:
 
     def _renamed(self, host: HostView) -> bool:
         """True if the machine is still on record under another name. That host has to be released first."""
-        owner = host.facts.owner if host.facts is not None else None
-        return owner is not None and self.owns(host) and owner.name not in ("", host.name) and owner.name in self.state.inventory
+        if host.facts is None:
+            return False
+        owner = host.facts.owner
+        if owner is None:  # it may have been cleaned already
+            return host.entry is None and host.facts.machine_id in self._machines_being_removed
+        return self.owns(host) and owner.name not in ("", host.name) and owner.name in self.state.inventory
+
+    @cached_property
+    def _machines_being_removed(self) -> frozenset[str]:
+        return frozenset(entry.machine_id for entry in self.state.inventory.values() if entry.leaving)
 
     def belongs_to_lost_control_plane(self, host: HostView) -> bool:
         """True for a host of the control plane that was given up as lost, while a new one is built. Nothing is changed on it."""

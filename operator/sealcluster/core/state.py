@@ -46,6 +46,7 @@ _ONLY_IF_SET = frozenset(
         "outages",
         "power_request",
         "removal_requested",
+        "removed_machines",
         "repair_request",
         "repairs",
         "treatments",
@@ -384,6 +385,14 @@ class Treatment(Record):
 
 
 @dataclass(frozen=True, slots=True)
+class RemovedMachine(Record):
+    """A machine that was reset for an edit of the spec."""
+
+    time: float
+    control_plane: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class FlagCheck(Record):
     """What the programs of a Kubernetes version last said about the cluster's flags and feature gates."""
 
@@ -482,6 +491,8 @@ class StateRecord(Record):
     """The latest new value of the annotation that approves updates."""
     awaited_removal: str = ""
     """The value that approves the removal of hosts for which a spec waits; empty once a spec is accepted."""
+    removed_machines: Mapping[str, RemovedMachine] = field(default_factory=dict)
+    """By machine ID: the removals that count for `spec.rollout.removalPeriod`."""
     served: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """By annotation: digests of the values that are never carried out again (`core.requests`)."""
     refusals: Mapping[str, Refusal] = field(default_factory=dict)

@@ -92,7 +92,7 @@ def why_stopped(report: Report) -> tuple[str, str, list[str]]:
             f"stopped: {host.name} ({host.address}) belongs to another SealCluster, or to one whose records are lost; nothing was changed"
         )
         return text, f"choose other machines or, if the records are lost, get them back: {_recover_command(report.view, host)}", []
-    if report.assessment.paused:
+    if report.assessment.paused and report.view.refused is None:  # an edit that is not accepted cannot end the pause
         return "stopped: the cluster is paused", "set spec.paused to false and apply the manifest again", []
     first = next((p for p in sorted(report.problems, key=lambda p: not p.cluster) if p.terminal), None)
     if first is None:

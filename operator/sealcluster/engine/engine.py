@@ -237,11 +237,11 @@ class Engine:
         acknowledged = {name for name, _ in acknowledgements(record, self._wanted.annotations)}
         observed = tuple(acknowledged & self._observer.observations.keys())
         hosts = self._observer.view({}, observed).hosts.values() if observed else ()
-        return admitted(self._wanted, record, {host.name for host in hosts if out_of_reach(host)})
+        return admitted(self._wanted, record, {host.name for host in hosts if out_of_reach(host)}, self._ports.clock.now())
 
     def _review_removal(self) -> None:
-        """Have the wanted spec read again if its removal of hosts has begun or ceased to need an approval."""
-        if self._admitted(self._state_store.state).removal != self._observer.desired.removal:
+        """Have the wanted spec read again if its removal of hosts has begun or ceased to be held back."""
+        if self._admitted(self._state_store.state).refused != self._observer.desired.refused:
             self._changed.set()
 
     def _accept(self, record: StateRecord) -> StateRecord:
@@ -250,9 +250,11 @@ class Engine:
         record = with_approval(record, desired.annotations)
         if desired.removal is not None:
             return replace(record, awaited_removal=desired.removal.digest)
-        if desired.refused or desired.deleting:
+        if desired.refused:
             return record
         record = with_approval_spent(record, desired.annotations)
+        if desired.deleting:
+            return with_accepted(record, desired.spec)
         if not record.keeps_images and (self._was_retried or is_change(record, desired.spec)):
             record = replace(record, keeps_images=True)
         return with_accepted(record, desired.spec)
@@ -278,8 +280,10 @@ class Engine:
 
         Returns the view, its plans, and the monotonic time at which the work on them began.
         """
-        if self._observer.desired.removal is not None and ACKNOWLEDGE_LOST_ANNOTATION in self._wanted.annotations:
-            self._review_removal()  # its hosts may have been found lost since
+        is_held_back = self._observer.desired.refused != self._wanted.refused
+        needs_only_approval = self._observer.desired.removal is not None and ACKNOWLEDGE_LOST_ANNOTATION not in self._wanted.annotations
+        if is_held_back and not needs_only_approval:
+            self._review_removal()  # its hosts may have been found lost since, or the records outdated
         while True:
             # Observations from before a change of the spec say nothing about the new spec.
             while self._changed.is_set() or self._follows_running_spec != self._state_store.state.ran.in_force:

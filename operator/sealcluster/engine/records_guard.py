@@ -71,8 +71,8 @@ class RecordsGuard:
         may_write = can_compare and not self._store.read_only and not view.spec.paused
         if differences or unknown_keys:
             hold = generations.hold_for_outdated_records(view, differences, unknown_keys)
-            # While a removal waits, the spec in force is that of the old records, and not the one that the person has applied.
-            if may_write and view.removal is None and view.annotations.get(TAKE_OVER_ANNOTATION) == hold.take_over:
+            # While an edit waits or is refused, the spec in force is that of the old records, and not the one that the person has applied.
+            if may_write and view.refused is None and view.annotations.get(TAKE_OVER_ANNOTATION) == hold.take_over:
                 return await self._take_over(view, newer)
             return self._set_hold(view, hold)
         if state.from_backup and may_write:

@@ -26,6 +26,7 @@ from sealcluster.engine.planner import Planner, all_actions
 from sealcluster.phases import Context, Phase
 from sealcluster.rules import waits
 from sealcluster.rules.gate import Gate
+from sealcluster.rules.host_removal import CLEAN_JOB
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -198,6 +199,8 @@ class Scheduler:
             if not action.host:
                 await self.observer.load_records()
             touched.update(phases[action.phase].stale_hosts(lambda: self.observer.view({}), action))
+            if action.job == CLEAN_JOB:
+                touched.update(self._names_of_machine(action.host))
         if returned and not self.observer.stale.isdisjoint(returned):
             returned = None
         touched |= self.observer.stale
@@ -205,6 +208,11 @@ class Scheduler:
         await self.observer.observe_hosts(sorted(touched), returned)
         if any(phases[action.phase].changes_nodes for action in ended):
             await self.observer.observe_cluster()
+
+    def _names_of_machine(self, name: str) -> list[str]:
+        """Return the hosts at whose addresses the owner file of this host was seen. A machine that is being renamed has two names."""
+        owners = ((other, seen.facts.owner) for other, seen in self.observer.observations.items() if seen.facts is not None)
+        return [other for other, owner in owners if owner is not None and owner.name == name]
 
     async def _apply(self, view: ClusterView, action: Action) -> None:
         """Carry out the action, then observe what it changed.

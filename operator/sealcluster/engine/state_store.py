@@ -8,7 +8,7 @@ import logging
 from collections.abc import AsyncIterator, Callable, Mapping
 from dataclasses import dataclass, replace
 
-from sealcluster.api import SealClusterSpec
+from sealcluster.api import DeletionPolicy, SealClusterSpec
 from sealcluster.api.conditions import Reason
 from sealcluster.api.validation.immutable_fields import built_into_hosts, made_from, validate_change, with_tunable_etcd
 from sealcluster.core.errors import Fenced, SealError, StateConflict, TransientError
@@ -246,6 +246,19 @@ def immutable_values(record: StateRecord | None) -> Mapping[str, str]:
         return {}
     spec = accepted_spec(record)
     return built_into_hosts(spec) if spec is not None else {}
+
+
+def has_accepted_reset(record: StateRecord) -> bool:
+    """Return True if the accepted spec has `deletionPolicy: Reset`, also if this release cannot read the rest of it."""
+    return record.accepted.get("deletionPolicy") == DeletionPolicy.RESET
+
+
+async def record_retention(management: Management) -> None:
+    """Record that the cluster was retained, so that an earlier `Reset` does not hold for the next SealCluster of its name."""
+    record, version = await management.load_state()
+    if record is not None and has_accepted_reset(record):
+        accepted = {**record.accepted, "deletionPolicy": str(DeletionPolicy.RETAIN)}
+        await management.save_state(replace(record, accepted=accepted), version)
 
 
 async def created_from(management: Management, spec: SealClusterSpec) -> Mapping[str, str]:

@@ -65,6 +65,7 @@ def spec_parts(spec: SealClusterSpec) -> dict[str, str]:
     document = spec.dump()
     # This only decides which edits are accepted. `gen` sets it, and its manifest must still fit a cluster that was made without it.
     document["rollout"].pop("removalApproval", None)
+    document["rollout"].pop("removalPeriod", None)
     parts = {f"spec.{name}": _short_digest(document.get(name)) for name in _SETTINGS}
     hosts = []
     for host in sorted(document["hosts"], key=lambda host: str(host["name"])):

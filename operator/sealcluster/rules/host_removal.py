@@ -1,9 +1,11 @@
 """What removing one host and deleting the cluster share: is the host ours, is it lost, what is left on it."""
 
 from collections.abc import Mapping
+from dataclasses import replace
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
 from sealcluster.api.conditions import Reason
+from sealcluster.api.removals import removal_period
 from sealcluster.core.activities import Activity
 from sealcluster.core.facts import ObservedMember
 from sealcluster.core.host_view import HostView
@@ -12,7 +14,7 @@ from sealcluster.core.permits import CLUSTER_WORK
 from sealcluster.core.plan import ActionType, Problem, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.requests import open_acknowledgements, unused_value, with_served
-from sealcluster.core.state import InventoryEntry, StateRecord
+from sealcluster.core.state import InventoryEntry, RemovedMachine, StateRecord
 from sealcluster.core.unknown import UNKNOWN, Answer, Unknown
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.commands import loss_command, offer, removal_commands
@@ -53,7 +55,18 @@ def with_host_removed(view: ClusterView, state: StateRecord, name: str) -> State
     for text in open_acknowledgements(view.state, view.annotations, ACKNOWLEDGE_LOST_ANNOTATION):
         if text.partition("=")[0] == name:
             state = with_served(state, ACKNOWLEDGE_LOST_ANNOTATION, text)
-    return state.without_host(name).with_released(name)
+    return _with_removal_counted(view, state, view.hosts[name]).without_host(name).with_released(name)
+
+
+def _with_removal_counted(view: ClusterView, state: StateRecord, host: HostView) -> StateRecord:
+    """Return the state record with this machine among the removals of `spec.rollout.removalPeriod`, and without older ones."""
+    period = removal_period(view.spec)
+    recent = {machine: removed for machine, removed in state.removed_machines.items() if view.now - removed.time < period}
+    leaves_for_an_edit = host.spec is None or host.is_control_plane != host.was_control_plane
+    counts = period > 0 and leaves_for_an_edit and not acknowledged_lost(view, host)
+    if counts and host.entry is not None:
+        recent[host.entry.machine_id] = RemovedMachine(view.now, host.was_control_plane)
+    return replace(state, removed_machines=recent)
 
 
 def acknowledged(view: ClusterView, host: HostView) -> bool:

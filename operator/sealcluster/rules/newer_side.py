@@ -20,7 +20,7 @@ from sealcluster.core.state import StateRecord
 from sealcluster.render.kubeadm.value_types import type_errors
 from sealcluster.rules.generations import has_texts, superseded
 from sealcluster.rules.merge import changed_paths, three_way
-from sealcluster.rules.removal_approval import unapproved_removal
+from sealcluster.rules.removal_approval import refused_removals, unapproved_removal
 from sealcluster.rules.running_spec import accepted_spec
 from sealcluster.rules.self_management import own_removal_approval, refused_inside
 
@@ -342,6 +342,8 @@ def _operator_accepts(name: str, document: Document, state: StateRecord) -> bool
         return False
     spec, accepted = SealClusterSpec.model_validate(document["spec"]), accepted_spec(state)
     if accepted is not None and any(refused_inside(name, accepted, spec, state)):
+        return False
+    if refused_removals(state, spec, document["annotations"]):
         return False
     return unapproved_removal(state, spec, document["annotations"], own_removal_approval(accepted or spec)) is None
 

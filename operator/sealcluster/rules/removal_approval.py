@@ -1,4 +1,4 @@
-"""Decide whether an edit that removes hosts has to wait for a person's approval.
+"""Decide whether an edit that removes hosts is refused, or has to wait for a person's approval.
 
 The decision is made before the spec is accepted. Until then the previous spec stays in force as a whole: its hosts are
 looked after as ever, and whatever else a broken edit has lost is not acted on either. So reverting it undoes nothing.
@@ -9,8 +9,9 @@ from dataclasses import replace
 
 from sealcluster.api import APPROVE_REMOVAL_ANNOTATION, Host, RemovalApproval, RemovalStatus, SealClusterSpec
 from sealcluster.api.conditions import Reason
+from sealcluster.api.field_errors import FieldError
 from sealcluster.api.remedies import ManagedBy
-from sealcluster.api.removals import departures, is_large_removal, removal_approval, strictest
+from sealcluster.api.removals import departures, impossible_removals, is_large_removal, removal_approval, removal_period, strictest
 from sealcluster.core.activities import has_existed
 from sealcluster.core.digest import digest
 from sealcluster.core.plan import Problem
@@ -25,18 +26,35 @@ NAMED_HOSTS = 12
 """Hosts that a message names. `status.removal` has all of them."""
 
 
+def refused_removals(
+    state: StateRecord, spec: SealClusterSpec, annotations: Mapping[str, str], out_of_reach: Container[str] = ()
+) -> list[FieldError]:
+    """Return why the removals that this spec adds cannot end well; empty if they can. The arguments are those of `unapproved_removal`."""
+    if not has_existed(state) or _keeps_every_host(state, spec):
+        return []
+    # Outdated records lack the edits in between, and their take-over needs the newest spec.
+    if state.newer_generation or not departures(_before(state, spec), spec):
+        return []
+    lost = _lost(state, annotations, out_of_reach)
+    # The inventory has the addresses at which the machines have answered. Those of the accepted spec may be wrong.
+    hosts = tuple(_host_of(entry) for entry in state.inventory.values() if entry.name not in lost)
+    return list(impossible_removals(spec.model_copy(update={"hosts": hosts}), spec))
+
+
 def unapproved_removal(
     state: StateRecord,
     spec: SealClusterSpec,
     annotations: Mapping[str, str],
     at_least: RemovalApproval = RemovalApproval.NEVER,
     out_of_reach: Container[str] = (),
+    now: float = 0.0,
 ) -> RemovalStatus | None:
     """Return the removal that this spec asks for and that nobody has approved. Return None if the spec may be accepted.
 
     `at_least` is the operator's own policy. That of the accepted spec counts too, because the edit that has lost the
     hosts may have lost the field as well. An acknowledged loss counts only for the hosts that are seen to be
-    `out_of_reach`, because the annotation may stem from an outage that is long over.
+    `out_of_reach`, because the annotation may stem from an outage that is long over. Without `now`, every removal
+    on record counts as recent.
     """
     if not has_existed(state):
         return None
@@ -44,7 +62,7 @@ def unapproved_removal(
         return None
     before = _before(state, spec)
     machines = {name: state.inventory[name].machine_id for name in sorted(departures(before, spec))}
-    lost = {name for name, machine in acknowledgements(state, annotations) if machines.get(name) == machine and name in out_of_reach}
+    lost = _lost(state, annotations, out_of_reach) & machines.keys()
     if lost == machines.keys():
         return None
     value = unused_value(state, APPROVE_REMOVAL_ANNOTATION, digest(*map("=".join, machines.items()))[:PLAN_DIGEST_LENGTH])
@@ -54,9 +72,16 @@ def unapproved_removal(
     alive = before.model_copy(update={"hosts": tuple(host for host in before.hosts if host.name not in lost)})
     # A removal that was announced as waiting goes on waiting, also when others have ended and it is no longer large.
     is_announced = state.awaited_removal == value and not lost
-    if is_announced or _needs_approval(policy, alive, spec, _workers_under_way(state, before, spec)):
+    is_too_large = policy is RemovalApproval.LARGE and _is_large(state, alive, spec, _earlier_removals(state, before, spec, now))
+    if is_announced or is_too_large or policy is RemovalApproval.ALWAYS:
         return RemovalStatus(digest=value, hosts=tuple(machines))
     return None
+
+
+def _lost(state: StateRecord, annotations: Mapping[str, str], out_of_reach: Container[str]) -> set[str]:
+    """Return the hosts that are out of reach, and whose machines are acknowledged as lost."""
+    machines = {name: entry.machine_id for name, entry in state.inventory.items()}
+    return {name for name, machine in acknowledgements(state, annotations) if machines.get(name) == machine and name in out_of_reach}
 
 
 def _keeps_every_host(state: StateRecord, spec: SealClusterSpec) -> bool:
@@ -79,18 +104,30 @@ def _before(state: StateRecord, spec: SealClusterSpec) -> SealClusterSpec:
 
 
 def _host_of(entry: InventoryEntry) -> Host:
-    return Host.model_validate({"name": entry.name, "address": entry.address, "roles": entry.roles})
+    host = Host.model_validate({"name": entry.name, "address": entry.address, "roles": entry.roles})
+    return host.model_copy(update={"port": entry.port, "node_ip": entry.node_ip or None})
 
 
-def _workers_under_way(state: StateRecord, before: SealClusterSpec, spec: SealClusterSpec) -> int:
-    listed = {host.name for host in (*before.hosts, *spec.hosts)}
-    return sum(name not in listed and "control-plane" not in entry.roles for name, entry in state.inventory.items())
+def _earlier_removals(state: StateRecord, before: SealClusterSpec, spec: SealClusterSpec, now: float) -> dict[str, bool]:
+    """Return the machines of earlier edits that count together with this one: by ID, whether each was a control-plane host."""
+    period = max(removal_period(before), removal_period(spec))
+    listed = {(host.name, host.is_control_plane) for host in (*before.hosts, *spec.hosts)}
+    roles = ((entry, "control-plane" in entry.roles) for entry in state.inventory.values())
+    under_way = {entry.machine_id: control_plane for entry, control_plane in roles if (entry.name, control_plane) not in listed}
+    if not period:
+        return {machine: False for machine, control_plane in under_way.items() if not control_plane}
+    recent = {machine: removed.control_plane for machine, removed in state.removed_machines.items() if now - removed.time < period}
+    return recent | under_way
 
 
-def _needs_approval(policy: RemovalApproval, before: SealClusterSpec, spec: SealClusterSpec, workers_under_way: int) -> bool:
-    if policy is RemovalApproval.LARGE:
-        return is_large_removal(before, spec, workers_under_way=workers_under_way)
-    return policy is RemovalApproval.ALWAYS
+def _is_large(state: StateRecord, before: SealClusterSpec, spec: SealClusterSpec, earlier: Mapping[str, bool]) -> bool:
+    """Return True if the edit and the earlier ones are a large removal together. A machine counts once, whatever names it has had."""
+    others = earlier.keys() - {state.inventory[name].machine_id for name in departures(before, spec)}
+    workers = {machine for machine in others if not earlier[machine]}
+    back = workers & {state.inventory[host.name].machine_id for host in before.workers()}
+    return is_large_removal(
+        before, spec, workers_under_way=len(workers - back), workers_back=len(back), control_plane_removed=len(others - workers)
+    )
 
 
 def with_approval_spent(state: StateRecord, annotations: Mapping[str, str]) -> StateRecord:

@@ -32,7 +32,8 @@ class Guard(NamedTuple):
 def replacement_guard(view: ClusterView, host: HostView) -> Guard | None:
     """Return the guard that keeps a healthy control-plane host until the new ones have joined, or None.
 
-    This way, replacing a host leaves no gap in the control plane.
+    This way, replacing a host leaves no gap in the control plane. Hosts that get new names go one at a time: each has
+    joined again before the next one leaves.
     """
     if not host.was_control_plane or not view.initialized or host.entry is None:
         return None
@@ -46,9 +47,28 @@ def replacement_guard(view: ClusterView, host: HostView) -> Guard | None:
             continue
         if _is_machine(other, host.entry.machine_id):  # the leaving machine itself, under a new name
             continue
-        if other.leaving or not view.joined(other):
+        if _is_renamed_later(view, other, host):
+            continue
+        # Until a renamed machine is claimed again, its journal shows the join under its former name.
+        if other.leaving or other.entry is None or not view.joined(other):
             return Guard(waits.join(other), other.name)
     return None
+
+
+def _is_renamed_later(view: ClusterView, new: HostView, host: HostView) -> bool:
+    """Return True if the machine of `new` is a control-plane host under another name, whose turn to leave comes after that of `host`."""
+    for former in view.leaving:
+        if former.was_control_plane and former.entry is not None and _is_machine(new, former.entry.machine_id):
+            return _turn(view, former) > _turn(view, host)
+    return False
+
+
+def _turn(view: ClusterView, host: HostView) -> tuple[bool, bool, str]:
+    """Return the key that orders leaving control-plane hosts: first those that have begun, and last those that do not come back."""
+    assert host.entry is not None
+    staying = (other for other in view.hosts.values() if other.is_control_plane and not other.leaving)
+    comes_back = any(_is_machine(other, host.entry.machine_id) for other in staying)
+    return not host.entry.leaving, not comes_back, host.name
 
 
 def _is_machine(host: HostView, machine_id: str) -> bool:

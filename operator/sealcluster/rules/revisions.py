@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from sealcluster.api import DeletionPolicy, SealClusterSpec
-from sealcluster.api.removals import departures, is_large_removal
+from sealcluster.api.removals import departures, impossible_removals, is_large_removal
 from sealcluster.api.ssh import jump_hosts
 from sealcluster.api.validation.immutable_fields import made_from, validate_change
 from sealcluster.core.images import version_numbers
@@ -50,6 +50,7 @@ def changes(before: SealClusterSpec, after: SealClusterSpec | None) -> Iterator[
     if is_large_removal(before, after):
         text = f"{len(leaving)} of {len(before.hosts)} hosts would be drained and wiped: put their entries back, or pass --allow-removals"
         yield Change("LargeRemoval", "spec.hosts", text, {})
+    yield from (Change("ImpossibleRemoval", error.field, error.message, {}) for error in impossible_removals(before, after))
     yield from (Change("ImmutableField", error.field, error.message, {}) for error in validate_change(made_from(before), after))
     yield from _version_steps(before, after)
 

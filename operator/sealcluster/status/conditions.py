@@ -218,6 +218,9 @@ def _first_message(*notes: Cause | None) -> str:
 
 
 def _paused_message(assessment: Assessment) -> str:
+    blocked = assessment.blocked
+    if blocked is not None and blocked.reason is Reason.AWAITING_REMOVAL_APPROVAL:
+        return f"changes are paused, and an edit that waits cannot end a pause: {blocked.message}"
     if assessment.deleting:
         return "the deletion is paused by spec.paused"
     return "the cluster is paused; there is nothing to change" if assessment.applied else "changes are paused by spec.paused"

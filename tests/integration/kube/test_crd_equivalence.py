@@ -144,6 +144,7 @@ SECTIONS: dict[str, st.SearchStrategy[Any]] = {
             struct({"schedule": some("0 1 * * *", "0 1 * *"), "duration": some("1h", "x")}, timeZone=some("UTC", "a b")), max_size=2
         ),
         maxUnavailable=some(1, "10%", "100%", 2000, 0, 2001, "0%", "101%", "5", 1.5, True),
+        removalPeriod=DURATIONS,
         drain=struct(timeout=DURATIONS, force=FLAGS, deleteEmptyDirData=FLAGS),
     ),
     "deletionPolicy": some("Retain", "Reset", "retain"),

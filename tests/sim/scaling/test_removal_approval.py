@@ -8,6 +8,7 @@ import pytest
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, APPROVE_REMOVAL_ANNOTATION, TAKE_OVER_ANNOTATION, RemovalApproval
 from sim.planes import simulate_operator
 from sim.records.test_old_records import backup_of, bring_back
+from sim.scaling.test_renames import named
 from sim.simulate import cluster, simulate
 from simulator import specs
 from simulator.status_contract import condition
@@ -15,6 +16,7 @@ from simulator.status_contract import condition
 HA = ("m1", "m2", "m3", "w1", "w2")
 SMALL = ("m1", "w1", "w2")
 LARGE = {"removalApproval": "Large"}
+PERIOD = {**LARGE, "removalPeriod": "10m"}
 
 
 async def waiting(sim):
@@ -214,6 +216,8 @@ def test_a_waiting_edit_that_has_lost_the_pause_does_not_end_it():
         sim.submit(cluster("m1", rollout=LARGE))
         report = await waiting(sim)
         assert report.view.spec.paused
+        for kind in ("Ready", "Paused"):
+            assert f"{APPROVE_REMOVAL_ANNOTATION}={report.view.removal.digest}" in report.conditions[kind].message
         await sim.apply(cluster("m1", rollout=LARGE), annotations=approval(report))
         assert sim.nodes() == ["m1"]
 
@@ -247,3 +251,86 @@ def test_an_edit_that_resets_both_hosts_of_a_cluster_waits():
         assert (await waiting(sim)).view.removal.hosts == ("m1", "w1")
 
     simulate(cluster("m1", "w1", rollout=LARGE), scenario)
+
+
+@pytest.mark.parametrize("seconds", [2, 60])
+def test_small_commits_add_up_and_go_on_waiting_after_the_period(seconds):
+    async def scenario(sim):
+        await sim.settled()
+        for workers in (("w1", "w2"), ("w1",), ()):
+            sim.submit(cluster("m1", *workers, rollout=PERIOD))
+            await asyncio.sleep(seconds)
+        await asyncio.sleep(700)
+        assert sim.nodes() == list(SMALL)
+        await sim.apply(sim.desired.spec, annotations=approval(sim.last))
+        assert sim.nodes() == ["m1"]
+
+    simulate(cluster(*SMALL, "w3", rollout=PERIOD), scenario)
+
+
+@pytest.mark.parametrize(
+    ("hosts", "first", "second"),
+    [("m1 w1 w2", "m1 w1", "m1"), ("m1 w1 w2", "m1 w1=a w2", "m1 w1=a w2=b"), ("m1 m2 m3", "m1 m2 m4", "m1 m5 m4")],
+)
+def test_the_period_outlasts_the_operator_and_an_edit_that_drops_it(hosts, first, second):
+    async def scenario(sim):
+        await sim.settled()
+        await sim.apply(named(first, rollout=PERIOD))
+        await sim.assert_new_operator_is_idle()
+        sim.submit(named(second, rollout=LARGE))
+        assert len((await waiting(sim)).view.removal.hosts) == 1
+
+    simulate(named(hosts, rollout=PERIOD), scenario)
+
+
+def test_a_machine_counts_once_and_only_within_the_period():
+    async def scenario(sim):
+        await sim.settled()
+        for hosts in ("m1 w1=a w2", "m1 w2"):
+            await sim.apply(named(hosts, rollout=PERIOD), 600)
+        await asyncio.sleep(600)
+        report = await sim.apply(cluster("m1", rollout=PERIOD), 600)
+        assert list(report.view.state.removed_machines) == [sim.machine("w2").machine_id]
+
+    simulate(named("m1 w1 w2", rollout=PERIOD), scenario)
+
+
+async def hosts_after_deletion(plane):
+    plane.delete()
+    await plane.until(lambda: plane.object() is None, 600)
+    return sorted(machine.name for machine in plane.model.machines.values() if machine.owner is not None)
+
+
+@pytest.mark.parametrize(("first", "trial"), [("Retain", "Reset"), ("Retain", "Retain"), ("Reset", "Reset")])
+def test_deleting_a_trial_cluster_that_waits_keeps_the_retained_one_of_its_name(first, trial):
+    spec = cluster(*SMALL, rollout={"removalApproval": "Always"})
+
+    async def tell(plane):
+        plane.submit(spec, deletionPolicy="Retain")
+        assert await hosts_after_deletion(plane) == list(SMALL)
+        plane.submit(cluster("m5", "w5", deletionPolicy=trial))
+        await asyncio.sleep(100)
+        assert condition(plane.object(), "Ready")[1] == "AwaitingRemovalApproval"
+        assert await hosts_after_deletion(plane) == list(SMALL)
+        assert "demo-ca" in plane.secrets()
+
+    simulate_operator(tell, spec, ready=True, deletionPolicy=first)
+
+
+@pytest.mark.parametrize(
+    ("accepted", "hosts", "more", "left"),
+    [
+        ("Retain", "m1 w1", {"kubeadm": {"kubelet": {"maxPods": "200"}}}, ["m1", "w1"]),
+        ("Retain", "m1 w1", {"network": {"podSubnet": "nonsense"}}, ["m1", "w1"]),
+        ("Retain", "m1=a w1", {}, ["m1", "w1"]),
+        ("Retain", "m1 w1", {}, []),
+        ("Reset", "m1", {}, []),
+        ("Reset", "m1 w1", {"kubeadm": {"kubelet": {"maxPods": "200"}}}, []),
+    ],
+)
+def test_a_deletion_right_after_an_edit_cleans_hosts_only_by_an_accepted_spec(accepted, hosts, more, left):
+    async def tell(plane):
+        plane.submit(named(hosts), deletionPolicy="Reset", **more)
+        assert await hosts_after_deletion(plane) == left
+
+    simulate_operator(tell, cluster("m1", "w1", rollout={"removalApproval": "Always"}), ready=True, deletionPolicy=accepted)

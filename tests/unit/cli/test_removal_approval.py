@@ -3,6 +3,10 @@
 import pytest
 import yaml
 
+from sealcluster.core.paths import OPERATOR_NAMESPACE
+from sealcluster.kube.client import KubeClient
+from sealcluster.kube.resources import SEALCLUSTERS
+
 from .own_cluster import OwnCluster
 
 pytestmark = pytest.mark.scenarios
@@ -23,9 +27,10 @@ def own(cli, monkeypatch):
     cluster.end()
 
 
-def only_first_host(cli):
+def only_first_host(cli, **fields):
     document = yaml.safe_load(cli("status", "-o", "yaml").out)
     del document["spec"]["hosts"][1:]
+    document["spec"].update(fields)
     return yaml.safe_dump(document)
 
 
@@ -101,3 +106,55 @@ def test_take_back_sets_aside_an_edit_that_was_refused_for_a_value_of_the_wrong_
     own.until("Stalled")
     assert "the operator has not accepted the last edit" in cli("take-back").err
     assert [host["name"] for host in own.local_spec()["hosts"]] == ALL
+
+
+def test_a_script_that_knows_no_approvals_shrinks_the_cluster_of_run_with_a_warning(cli):
+    machines = cli.machines("a", "b", "c")
+    assert cli.run(nodes=WORKERS).code == 0
+    done = cli("apply", "-f", "-", stdin=only_first_host(cli, rollout={}))
+    assert (done.code, machines["b"].owner) == (0, None)
+    assert "warning: the spec would drain and reset default-w1, default-w2" in done.err
+
+
+def test_a_manifest_that_has_asked_for_approvals_cannot_lose_them_with_its_hosts(cli):
+    cli.machines("a", "b", "c")
+    assert cli.run(nodes=WORKERS).code == 0
+    assert cli("apply", "-f", "-", stdin=cli("status", "-o", "yaml").out).code == 0
+    refused = cli("apply", "-f", "-", stdin=only_first_host(cli, rollout={}))
+    assert (refused.code, "needs an approval" in refused.err) == (2, True)
+
+
+def test_the_operator_inside_keeps_the_approval_that_run_has_set(cli, own):
+    assert cli("apply", "-f", "-", stdin=only_first_host(cli, rollout={})).code == 2
+    assert sorted(own.nodes()) == ALL
+
+
+def test_yes_does_not_rename_the_only_control_plane_host(cli):
+    cli.machines("a", "b", "c")
+    assert cli.run(nodes=WORKERS).code == 0
+    refused = cli("apply", "-f", "-", "--yes", stdin=cli("status", "-o", "yaml").out.replace("name: default-", "name: prod-"))
+    assert (refused.code, "spec.hosts[0].name: a new name would reset default-m1" in refused.err) == (2, True)
+    assert "nothing to do" in cli("retry").err
+
+
+def test_delete_takes_no_policy_from_a_manifest_that_waits(cli):
+    machines = cli.machines("a", "b", "c")
+    assert cli.run(nodes=WORKERS).code == 0
+    lost = [f"--acknowledge-lost={name}={machines[key].machine_id}" for name, key in zip(ALL[1:], "bc", strict=True)]
+    assert cli("apply", "-f", "-", *lost, stdin=only_first_host(cli, deletionPolicy="Reset")).code == 3
+    refused = cli("delete", "--yes")
+    assert (refused.code, "--reset to clean default-m1, default-w1" in refused.err) == (2, True)
+    assert cli("delete", "--reset", "--yes").code == 0
+    assert [machine.owner for machine in machines.values()] == [None] * 3
+
+
+def test_the_operator_inside_retains_a_cluster_whose_reset_is_part_of_a_waiting_edit(cli, own):
+    own.patch([*WITHOUT_WORKERS, {"op": "add", "path": "/spec/deletionPolicy", "value": "Reset"}])
+    own.until("Stalled")
+    client = KubeClient(own.kube)
+    own.run(client.delete(SEALCLUSTERS, "default", OPERATOR_NAMESPACE))
+    own.pass_time(30)
+    assert own.run(client.find(SEALCLUSTERS, "default", OPERATOR_NAMESPACE)) is None
+    assert cli("take-back").code == 0
+    assert "keeps running" in cli("delete", "--yes").err
+    assert sorted(own.nodes()) == ALL

@@ -214,6 +214,11 @@ def test_a_cluster_that_vanishes_fails_if_its_hosts_are_wiped(compare, policy, c
     assert compare(before, [cluster()], "--allow-removals").code == 0
 
 
+def test_no_option_allows_names_that_shift_to_other_machines(compare):
+    done = compare([cluster()], [cluster(hosts=[*HOSTS[:3], {**HOSTS[4], "name": "w1"}])], "--allow-removals")
+    assert (done.code, "w1 gets the address 10.0.1.12 of w2" in done.err) == (2, True)
+
+
 def test_another_namespace_is_another_cluster_and_an_invalid_one_has_not_vanished(compare):
     before, after = (cluster() | {"metadata": {"name": "a", "namespace": namespace}} for namespace in ("test", "prod"))
     assert "test/a: vanishes" in compare([before], [after]).out

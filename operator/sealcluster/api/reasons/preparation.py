@@ -112,8 +112,8 @@ PREPARATION: Mapping[Reason, Entry] = {
         C.SPEC_VALID,
         TERMINAL,
         "A field was changed that cannot be changed in a running cluster.",
-        "Restore the previous value. Another value needs a new cluster: set spec.deletionPolicy to Reset, delete the SealCluster (this cleans all "
-        "hosts), and create it again. An adopted host can get another node address once it is converted.",
+        "Restore the previous value. Another value needs a new cluster: with the previous value, set spec.deletionPolicy to Reset, "
+        "delete the SealCluster (this cleans all hosts), and create it again. An adopted host can get another node address once it is converted.",
     ),
     Reason.SECRET_MISSING: for_cluster(
         C.CREDENTIALS_VALID,

@@ -21,9 +21,13 @@ from sealcluster.cli.options import (
     warn_of_options,
 )
 from sealcluster.cli.reconcile import delete_cluster
+from sealcluster.cli.session import desired_of
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.core.activities import running_restore
 from sealcluster.core.errors import TerminalError, invalid_spec
+from sealcluster.core.objects import short_list
+from sealcluster.core.state import StateRecord
+from sealcluster.engine.admission import is_admitted
 from sealcluster.rules.adoption.conversion import reset_refused_problem, undo_refused_problem
 from sealcluster.rules.handover import warning_of_retain
 
@@ -50,6 +54,8 @@ def delete(
     records, applied = manager.records, manager.cluster()
     manager.require_control("deleting", f"sealcluster delete {records.name} {'--retain' if reset is False else '--reset'}")
     policy = {None: applied.spec.deletion_policy, True: DeletionPolicy.RESET, False: DeletionPolicy.RETAIN}[reset]
+    if reset is None and policy is DeletionPolicy.RESET:
+        _refuse_unaccepted_policy(applied, manager.state(), context.environment.now())
     if policy is DeletionPolicy.RETAIN and applied.deleting:
         raise invalid_spec(f"deleting {records.name}: its hosts are already being cleaned", "finish the deletion with --reset")
     if policy is DeletionPolicy.RETAIN:
@@ -69,6 +75,15 @@ def delete(
     print_message(
         f"{records.name} keeps running; to manage it again, apply its manifest (state and certificates are in {records.directory})"
     )
+
+
+def _refuse_unaccepted_policy(applied: SealCluster, state: StateRecord | None, now: float) -> None:
+    """Raises TerminalError if the manifest whose policy would reset the hosts is not in force."""
+    if state is not None and not is_admitted(desired_of(applied), state, now):
+        raise invalid_spec(
+            f"deleting {applied.name}: its last manifest is not in force, so its spec.deletionPolicy does not count",
+            f"pass --retain to keep the cluster, or --reset to clean {short_list(sorted(state.inventory))}",
+        )
 
 
 def _effect(cluster: SealCluster, policy: DeletionPolicy, *, hosts: int) -> str:

@@ -61,7 +61,13 @@ def validate(
         print_message(f"warning: {path} {what}, so the result is not checked", f"{command} | sealcluster validate -f -")
     repository.require_clusters(files)
     _check_clusters(repository)
-    is_allowed = {"LargeRemoval": allow_removals, "Rollback": allow_rollback, "ImmutableField": False, "ImpossibleVersion": False}
+    is_allowed = {
+        "LargeRemoval": allow_removals,
+        "Rollback": allow_rollback,
+        "ImmutableField": False,
+        "ImpossibleVersion": False,
+        "ImpossibleRemoval": False,
+    }
     changes, unchecked = [], [str(path) for path, _, _ in repository.unrendered]
     if previous:
         former = Repository(previous, follow=True)

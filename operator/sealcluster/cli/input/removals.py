@@ -7,23 +7,36 @@ from collections.abc import Mapping
 
 import typer
 
-from sealcluster.api import APPROVE_REMOVAL_ANNOTATION, RemovalStatus, SealCluster
+from sealcluster.api import APPROVE_REMOVAL_ANNOTATION, InvalidSealCluster, RemovalApproval, RemovalStatus, SealCluster, SealClusterSpec
+from sealcluster.api.lifecycle import Approval
+from sealcluster.api.removals import removal_approval
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.session import annotated, desired_of
 from sealcluster.core.errors import invalid_spec
 from sealcluster.core.host_view import HostView
 from sealcluster.core.state import StateRecord
-from sealcluster.rules.removal_approval import describe_removal, unapproved_removal
-from sealcluster.rules.self_management import own_removal_approval
+from sealcluster.rules.removal_approval import describe_removal, refused_removals, unapproved_removal
+from sealcluster.rules.running_spec import accepted_spec
+from sealcluster.rules.self_management import operator_entry, own_removal_approval
 
 
 def confirm_removals(
-    cluster: SealCluster, before: SealCluster | None, state: StateRecord | None, lost: Mapping[str, str], *, yes: bool
+    cluster: SealCluster,
+    before: SealCluster | None,
+    state: StateRecord | None,
+    lost: Mapping[str, str],
+    *,
+    yes: bool,
+    now: float = 0.0,
+    by_run: bool = False,
 ) -> SealCluster:
     """Returns the SealCluster, with the approval of its removal if that needs one. Raises TerminalError if the user declines.
 
     Without a terminal it only names the hosts, so that scripts go on, unless the spec asks for an approval.
+    `by_run`: `run` has written `before`, and no operator has the cluster.
     """
+    if state is not None and (errors := refused_removals(state, cluster.spec, desired_of(cluster, lost).annotations, state.inventory)):
+        raise InvalidSealCluster(errors)
     specs = {host.name: host for host in cluster.spec.hosts}
     inventory = state.inventory if state else {}
     for host in before.spec.hosts if before else ():
@@ -40,12 +53,29 @@ def confirm_removals(
     if sys.stdin.isatty():
         _ask(cluster.name, len(leaving))
         return with_removal_approved(cluster, before, state)
-    if (removal := _unapproved(cluster, before, state, lost)) is not None:
-        raise invalid_spec(
-            f"changing {cluster.name}: {describe_removal(removal)}, which needs an approval (spec.rollout.removalApproval)",
-            "put the entries of spec.hosts back, or approve the removal with --yes",
+    removal = _unapproved(cluster, before, state, lost, now)
+    if removal is None:
+        return cluster
+    if by_run and _has_only_default_guard(accepted_spec(state), cluster.spec):
+        print_message(
+            f"warning: {describe_removal(removal)}, and this large removal goes ahead because the manifest asks for no approval",
+            "to have such an edit wait for --yes, set spec.rollout.removalApproval to Large in the manifest",
         )
-    return cluster
+        return with_removal_approved(cluster, before, state)
+    raise invalid_spec(
+        f"changing {cluster.name}: {describe_removal(removal)}, which needs an approval (spec.rollout.removalApproval)",
+        "put the entries of spec.hosts back, or approve the removal with --yes",
+    )
+
+
+def _has_only_default_guard(accepted: SealClusterSpec | None, spec: SealClusterSpec) -> bool:
+    """Returns True if nothing asks for the approval but the value that `run` sets by itself, which scripts for 0.1.0 do not expect."""
+    if accepted is None or operator_entry(accepted) is not None or operator_entry(spec) is not None:
+        return False
+    rollout = accepted.rollout
+    is_default = (rollout.removal_approval, rollout.removal_period, rollout.approval) == (RemovalApproval.LARGE, None, Approval.AUTOMATIC)
+    asks_itself = removal_approval(spec) is not RemovalApproval.NEVER or spec.rollout.removal_period is not None
+    return is_default and not asks_itself
 
 
 def with_removal_approved(cluster: SealCluster, before: SealCluster | None, state: StateRecord | None) -> SealCluster:
@@ -55,7 +85,7 @@ def with_removal_approved(cluster: SealCluster, before: SealCluster | None, stat
 
 
 def _unapproved(
-    cluster: SealCluster, before: SealCluster | None, state: StateRecord | None, lost: Mapping[str, str] | None
+    cluster: SealCluster, before: SealCluster | None, state: StateRecord | None, lost: Mapping[str, str] | None, now: float = 0.0
 ) -> RemovalStatus | None:
     """Returns the removal for whose approval the cluster's manager would wait.
 
@@ -64,7 +94,7 @@ def _unapproved(
     if state is None:
         return None
     of_operator, out_of_reach = own_removal_approval((before or cluster).spec), () if lost is None else state.inventory
-    return unapproved_removal(state, cluster.spec, desired_of(cluster, lost).annotations, of_operator, out_of_reach)
+    return unapproved_removal(state, cluster.spec, desired_of(cluster, lost).annotations, of_operator, out_of_reach, now)
 
 
 def _ask(name: str, count: int) -> None:

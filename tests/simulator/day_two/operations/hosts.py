@@ -33,6 +33,15 @@ async def guard_removals(admin: Administrator) -> None:
     admin.apply()
 
 
+async def remove_in_small_edits(admin: Administrator) -> None:
+    """Let the removals of a day add up, and take two hosts out of the spec, one after the other."""
+    admin.spec["rollout"].setdefault("removalApproval", "Large")
+    admin.spec["rollout"]["removalPeriod"] = "24h"
+    await remove_host(admin)
+    await admin.wait(60)
+    await remove_host(admin)
+
+
 async def shorten_hosts(admin: Administrator) -> None:
     """Apply an overlay that repeats the entry of one control-plane host, and so drops all others. Revert it later."""
 
