@@ -140,3 +140,13 @@ async def test_only_an_etcd_in_a_pod_keeps_a_host_from_being_clean(cleanable, cg
     (process / "cgroup").write_text(f"0::/{cgroup}\n")
     result = await do(cleanable, CleanHost(ROOT))
     assert (result.output if result.rc else "") == left
+
+
+@pytest.mark.parametrize("variable", ["criData", "registryData"])
+async def test_a_script_that_empties_its_directory_does_not_get_a_shared_disk(fresh, variable):
+    m1, theirs, of_runtime = fresh, "/data/backups/shop.sql", "/data/io.containerd.metadata.v1.bolt/meta.db"
+    await done(m1, Claim("c1", "m1"))
+    write(m1, theirs, of_runtime, "/var/lib/sealcluster/image/cri.files")
+    m1.file(f"{ROOT}/scripts/clean.sh").write_text('rm -rf "${1:?}"\n')
+    await done(m1, CleanHost(ROOT, (f"clean.sh ${variable}",), {variable: str(m1.file("/data"))}))
+    assert present(m1, theirs, of_runtime) == ([theirs] if variable == "criData" else [theirs, of_runtime])

@@ -1,5 +1,5 @@
 # Removes everything that SealCluster and Kubernetes left on the host. Steps continue after failures; the check at the end decides.
-# Uses: kubeadm removal network hosts ports fingerprint firewall timer
+# Uses: kubeadm removal network hosts ports fingerprint firewall timer shared_data
 # Inputs: root hosts_names vip_routes subnets in/commands in/env
 
 remove_timer
@@ -34,6 +34,7 @@ cut -c 67- "$S/managed" 2>/dev/null | grep '^/etc/containerd/certs\.d/' | while 
 done
 
 save_foreign_files
+spare_shared_data
 number=0
 while [ -e "$d/in/commands/$number" ]; do
 	if [ -d "$R$root/scripts" ]; then
@@ -89,6 +90,7 @@ if ! systemctl is-active -q containerd.service; then
 	remove_tree "$R/var/lib/containerd"
 	remove_tree "$R/run/containerd"
 fi
+remove_hidden_runtime_data
 
 clean_network
 systemctl stop kubepods.slice 2>/dev/null
