@@ -18,15 +18,30 @@ build() {
   done
 }
 
-# A former overlay that does not build only gets a warning. Otherwise its fix could never pass.
-warn() {
-  echo "warning: $1 is not compared, because it does not build at $revision" >&2
+# extract REVISION TREE
+extract() {
+  git archive --output "$work/tree.tar" "$1"
+  mkdir -p "$2"
+  tar -xf "$work/tree.tar" -C "$2"
 }
 
-git archive --output "$work/tree.tar" "$revision"
-mkdir "$work/tree"
-tar -xf "$work/tree.tar" -C "$work/tree"
-build "$work/tree" "$work/previous" warn
+# If a former overlay does not build, Argo CD has kept the last one that did. If the history lacks that, the empty file fails the check.
+build_earlier() {
+  for commit in $(git rev-list --first-parent "$revision" -- .); do
+    extract "$commit" "$work/$commit"
+    if [ ! -d "$work/$commit/clusters/$1" ]; then # it has never built, so its cluster is new
+      rm "$work/previous/$1.yaml"
+      return
+    fi
+    if kubectl kustomize "$work/$commit/clusters/$1" >"$work/previous/$1.yaml"; then
+      echo "warning: $1 is not compared with $revision, where it does not build, but with $commit" >&2
+      return
+    fi
+  done
+}
+
+extract "$revision" "$work/tree"
+build "$work/tree" "$work/previous" build_earlier
 build . "$work/proposed" false
 
 cd "$work"

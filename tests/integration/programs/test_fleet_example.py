@@ -125,6 +125,13 @@ def test_the_check_passes_on_the_fix_of_an_overlay_that_did_not_build(repository
     assert "prod is not compared" in done.stderr
 
 
+def test_the_fix_of_an_overlay_hides_no_removal(repository, run):
+    repository.commit("a mistake", edited(PROD, "hosts:", "hosts: ["))
+    repository.commit("its fix, without the workers", edited(PROD, "address: 203.0.113.2", "$patch: delete, address: 203.0.113.2"))
+    done = run(CHECK)
+    assert (done.returncode, "2 of 5 hosts would be drained and wiped" in done.stderr) == (2, True), done.stderr
+
+
 def test_the_scheduled_job_proposes_an_upgrade_only_if_there_is_one(repository, run, upstream, tmp_path):  # noqa: F811 - the fixture
     gh = tmp_path / "bin/gh"
     gh.write_text('#!/bin/sh\nif [ "$2" = list ]; then echo 0; else echo "gh $*"; fi\n')

@@ -83,6 +83,7 @@ UNKNOWN = {
     "CRD deleted": ({"crd.yaml": CRD}, {"crd.yaml": None}),
     "inside another object": ({"values.yaml": {"extra": [cluster("b", 2)]}}, {"values.yaml": {"extra": []}}),
     "input of a template": ({"b/b.jsonnet": "{kind: 'SealCluster'}", "b/hosts.json": "[1]"}, {"b/hosts.json": "[]"}),
+    "former file empty": ({FILE: ""}, {FILE: CLUSTER}),
     "former file too long": ({FILE: yaml.safe_dump(CLUSTER) + "#" * (5 << 20)}, {FILE: cluster(hosts=HOSTS[:1])}),
     "former file broken and deleted": ({"b.yaml": "kind: SealCluster\n\tspec:"}, {"b.yaml": None}),
 }

@@ -15,7 +15,7 @@ jobs:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           # GitHub checks out the merge of the pull request. Its first parent is the target branch.
-          fetch-depth: 2
+          fetch-depth: 0
           persist-credentials: false
       - name: Install the version that the operator has
         env:

@@ -57,9 +57,10 @@ def _unread(former: Repository, present: Repository) -> Iterator[UnknownEffect]:
     for error in dict.fromkeys(former.errors):
         cause = ": ".join(filter(None, (error.field, error.message)))
         yield UnknownEffect(error.file, error.cluster, f"not compared, because --previous is invalid: {cause}", remedy)
-    has_new_cluster = bool(present.entries.keys() - former.entries.keys())
+    with_new_cluster = {entry.path.name for name, entry in present.entries.items() if name not in former.entries}
     for path, documents in former.documents.items():
-        if has_new_cluster and not documents and path in former.named:
+        may_have_had_it = bool(with_new_cluster) if path in former.named else path.name in with_new_cluster
+        if may_have_had_it and not documents:
             file = display_name(path)
             yield UnknownEffect(file, "", f"not compared, because {file} is empty, as after a command that has failed", remedy)
 
