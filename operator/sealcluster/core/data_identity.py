@@ -14,7 +14,7 @@ class DataMark:
     """It rises all the time, which is no reason to plan again."""
 
 
-class Loss(Enum):
+class DataLoss(Enum):
     """The way in which an etcd member has lost the cluster's data. The value says it to people."""
 
     OTHER_DATA = "it has started empty, or with the data of another cluster"

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from sealcluster.core.activities import Activity, host_activities
-from sealcluster.core.data_identity import Loss
+from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.facts import HostFacts, JournalEntry
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.plan import Problem
@@ -62,7 +62,7 @@ class HostView:
     An operator that restarts begins at 0."""
     etcd_down_for: float = field(default=0.0, compare=False)
     """Seconds between the first and the last observation in a row that found no healthy etcd member on the host."""
-    lost_data: Loss | None = None
+    lost_data: DataLoss | None = None
     """Set while its etcd member or its API server answers without the cluster's data."""
     symptoms: tuple[Symptom, ...] = ()
     """The tests that it has failed for `LASTING` seconds, or ever since this process first observed it."""

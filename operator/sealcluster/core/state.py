@@ -14,7 +14,7 @@ from functools import cache
 from typing import Any, TypeVar, cast, get_args, get_origin, get_type_hints
 
 from sealcluster.api.roles import SEALOS_ROLES
-from sealcluster.core.data_identity import Loss
+from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.generation import Generation
 from sealcluster.core.images import ImageInfo
 
@@ -146,9 +146,9 @@ class Setback(Record):
     """True if the host has a snapshot of newer data."""
 
     @property
-    def loss(self) -> Loss:
+    def loss(self) -> DataLoss:
         """The loss that it stands for."""
-        return Loss.BEHIND_SNAPSHOT if self.behind_snapshot else Loss.OLDER_DATA
+        return DataLoss.BEHIND_SNAPSHOT if self.behind_snapshot else DataLoss.OLDER_DATA
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from sealcluster.core.data_identity import Loss
+from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.facts import ClusterFacts, ServingRequest
 from sealcluster.core.ports import Workload
 from sealcluster.core.quorum import members_of_other_etcd
@@ -90,7 +90,7 @@ class ClusterProbes:
         if expected is None:
             return await known.workload(view).facts()
         left_out = members_of_other_etcd(view).union(filter(known.data.loss_of_member, view.hosts))
-        losses: dict[str, Loss] = {}
+        losses: dict[str, DataLoss] = {}
         while True:
             workload = known.workload(view, without=left_out.union(losses))
             facts = await workload.facts()
@@ -100,7 +100,7 @@ class ClusterProbes:
                 return facts
             losses[facts.answered_by] = loss
 
-    async def _judge(self, workload: Workload, facts: ClusterFacts, expected: DataRecord) -> tuple[Loss | None, bool]:
+    async def _judge(self, workload: Workload, facts: ClusterFacts, expected: DataRecord) -> tuple[DataLoss | None, bool]:
         """Return the loss that this answer shows, and whether it is proven to be from the cluster's data.
 
         Without an identity on record, the Nodes alone prove nothing: kubelets that have just started register with an
@@ -117,7 +117,7 @@ class ClusterProbes:
         version = await attempt("reading kubeadm's configuration", workload.kubeadm_version())
         if version is UNKNOWN:
             return None, False
-        return (None, has_every_node) if version else (Loss.OTHER_DATA, False)
+        return (None, has_every_node) if version else (DataLoss.OTHER_DATA, False)
 
     async def _serving_requests(self, facts: ClusterFacts) -> tuple[ServingRequest, ...]:
         """Return the kubelets' requests for serving certificates, or the last known ones if listing them fails.

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from sealcluster.core.activities import running_restore
-from sealcluster.core.data_identity import Loss
+from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import ClusterFacts, HostFacts, Snapshot
 from sealcluster.core.state import DataRecord
@@ -23,8 +23,8 @@ class DataMonitor:
     def __init__(self, store: StateStore) -> None:
         self._store = store
         self._record = DataRecord()
-        self._of_members: dict[str, Loss | None] = {}
-        self._of_api_servers: Mapping[str, Loss] = {}
+        self._of_members: dict[str, DataLoss | None] = {}
+        self._of_api_servers: Mapping[str, DataLoss] = {}
         self._revisions: dict[str, int] = {}
         self._snapshots: dict[str, tuple[Snapshot, ...]] = {}
         self._stored_with: object = None
@@ -44,14 +44,14 @@ class DataMonitor:
         now = self.expected()
         return now is not None and now.etcd_cluster_id == expected.etcd_cluster_id
 
-    def loss_of_member(self, host: str) -> Loss | None:
+    def loss_of_member(self, host: str) -> DataLoss | None:
         """Return the loss that the host's etcd member has shown, or None."""
         if self.expected() is None:
             return None
         setback = self._record.setbacks.get(host)
         return self._of_members.get(host) if setback is None else setback.loss
 
-    def loss_of(self, host: str) -> Loss | None:
+    def loss_of(self, host: str) -> DataLoss | None:
         """Return the loss that the host's API server or its etcd member has shown, or None."""
         if self.expected() is None:
             return None
@@ -77,7 +77,7 @@ class DataMonitor:
             self._snapshots[name] = facts.snapshots[:1]
             self._advance(name, mark.revision)
 
-    def saw_api(self, cluster: ClusterFacts, losses: Mapping[str, Loss], expected: DataRecord, *, is_proven: bool) -> None:
+    def saw_api(self, cluster: ClusterFacts, losses: Mapping[str, DataLoss], expected: DataRecord, *, is_proven: bool) -> None:
         """Note which API servers have shown a loss, and the answer of another one if it `is_proven` to be the cluster's."""
         if not self._still_holds(expected):
             return

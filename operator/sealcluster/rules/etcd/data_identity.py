@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from dataclasses import replace
 
-from sealcluster.core.data_identity import DataMark, Loss
+from sealcluster.core.data_identity import DataLoss, DataMark
 from sealcluster.core.facts import ClusterFacts, HostFacts
 from sealcluster.core.state import DataRecord, Setback, StateRecord
 from sealcluster.core.view import ClusterView
@@ -18,11 +18,11 @@ def recorded_data(state: StateRecord) -> DataRecord:
     return state.data if state.data.etcd_cluster_id == etcd else DataRecord(etcd)
 
 
-def loss_in(mark: DataMark, expected: DataRecord) -> Loss | None:
+def loss_in(mark: DataMark, expected: DataRecord) -> DataLoss | None:
     """Return the loss that an answer shows, or None. `expected` must be from before the question was asked."""
     if expected.uid and mark.uid not in ("", expected.uid):
-        return Loss.OTHER_DATA
-    return Loss.OLDER_DATA if mark.revision < expected.revision else None
+        return DataLoss.OTHER_DATA
+    return DataLoss.OLDER_DATA if mark.revision < expected.revision else None
 
 
 def next_setback(facts: HostFacts, expected: DataRecord, former: Setback | None) -> Setback | None:
@@ -35,12 +35,12 @@ def next_setback(facts: HostFacts, expected: DataRecord, former: Setback | None)
         return former
     mark = facts.etcd.data
     loss = loss_in(mark, expected)
-    if loss is Loss.OTHER_DATA:
+    if loss is DataLoss.OTHER_DATA:
         return None
     if former is not None and (former.member_id, former.uid) != (facts.etcd.member_id, mark.uid):
         former = None
     is_behind_snapshot = mark.revision < _snapshot_revision(facts)
-    if loss is Loss.OLDER_DATA or is_behind_snapshot:
+    if loss is DataLoss.OLDER_DATA or is_behind_snapshot:
         was_behind_snapshot = former is not None and former.behind_snapshot
         return Setback(facts.etcd.member_id, mark.uid, facts.boot_id, is_behind_snapshot or was_behind_snapshot)
     if former is None:

@@ -2,8 +2,10 @@
 
 from sealcluster.api import RESTORE_ANNOTATION
 from sealcluster.api.conditions import Reason
-from sealcluster.core.data_identity import Loss
+from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.host_view import HostView
+from sealcluster.core.mounts import missing_mounts
+from sealcluster.core.paths import IGNORED_MOUNTS
 from sealcluster.core.plan import Problem
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.requests import unused_value
@@ -22,24 +24,29 @@ def data_loss_problems(view: ClusterView) -> tuple[Problem, ...]:
     return tuple(_problem(view, host, host.lost_data) for host in view.without_data if host.lost_data is not None)
 
 
-def _problem(view: ClusterView, host: HostView, loss: Loss) -> Problem:
+def _problem(view: ClusterView, host: HostView, loss: DataLoss) -> Problem:
     """Return the problem of one such host. Its remedy begins with the way that loses nothing."""
     text = f"etcd has lost its data on {host.name}: {loss.value}"
     mount = f"if etcd's disk is not mounted on {host.name}, mount it and reboot the host, which loses nothing"
+    otherwise = "if the data are gone for good,"
+    if missing := " and ".join(missing_mounts(host)):
+        text += f"; no disk is mounted at {missing}"
+        mount = "mount it, make sure that /etc/fstab does so at boot, and reboot the host, which loses nothing"
+        otherwise += f" list {missing} in {IGNORED_MOUNTS} on the host, and"
     second = _remedy_without_disk(view, host, loss)
-    remedy = f"{mount}; if the data are gone for good, {second}"
+    remedy = f"{mount}; {otherwise} {second}"
     if isinstance(second, Offer):
         remedy = offer(remedy, second.annotations, mount)
     return Problem(Reason.ETCD_CORRUPT, text, host.name, ETCD_RESTORE, remedy, cluster=True)
 
 
-def _remedy_without_disk(view: ClusterView, host: HostView, loss: Loss) -> str:
+def _remedy_without_disk(view: ClusterView, host: HostView, loss: DataLoss) -> str:
     """Return the remedy that goes on with the newest data that are left."""
     etcd = etcd_state(view)
     others_are_healthy = etcd.redundant and etcd.healthy_voters == len(etcd.voters) - 1
     if others_are_healthy and damage_of(view, host) and not view.adopted:
         return f"replace the member with a copy of the others: {repair_command(view, host.name)}"
-    if loss is Loss.OLDER_DATA and _has_newest_data_left(view, host):
+    if loss is DataLoss.OLDER_DATA and _has_newest_data_left(view, host):
         request = unused_value(view.state, RESTORE_ANNOTATION, f"{host.name}/{OWN_DATA}")
         return offer(f"go on with the older ones: {restore_command(view, request)}", {RESTORE_ANNOTATION: request}, "")
     return remedy_for_damage(view)
@@ -49,4 +56,4 @@ def _has_newest_data_left(view: ClusterView, host: HostView) -> bool:
     """Return True if this member is known not to be empty, and all others have gone back in time with it."""
     etcd = host.facts.etcd if host.facts is not None else None
     has_objects = etcd is not None and etcd.data is not None and bool(etcd.data.uid)
-    return has_objects and all(other.lost_data is Loss.OLDER_DATA for other in members(view))
+    return has_objects and all(other.lost_data is DataLoss.OLDER_DATA for other in members(view))

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, RESTORE_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import ManagedBy
-from sealcluster.core.data_identity import Loss
+from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.facts import Snapshot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
@@ -133,7 +133,7 @@ def _snapshot_exists(view: ClusterView, request: str) -> Obstacle | None:
 def _data_are_ours(view: ClusterView, request: str) -> Obstacle | None:
     """Require that a member which has started empty does not replace the data of those that still have the cluster's."""
     name, revision = parse_request(request)
-    restores_other_data = revision == 0 and view.hosts[name].lost_data is Loss.OTHER_DATA
+    restores_other_data = revision == 0 and view.hosts[name].lost_data is DataLoss.OTHER_DATA
     if restores_other_data and _best_survivor(view) is not None:
         return Obstacle(f"etcd has lost its data on {name}")
     return None
