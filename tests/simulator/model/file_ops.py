@@ -35,7 +35,7 @@ from simulator.model.etcd import EtcdRefused
 from simulator.model.etcd_ops import require_equal_voters
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.kube import CONTROL_PLANE_TAINT
-from simulator.model.machine import ADOPTED, MANIFESTS, PKI
+from simulator.model.machine import MANIFESTS, PKI
 from simulator.model.restart_ops import RESTARTING, leave
 from simulator.model.shell import bash
 
@@ -47,8 +47,7 @@ async def claim(run: Execution, op: Claim) -> None:
     if op.hostname is not None:
         run.machine.hostname = op.hostname
     run.machine.owner = Owner(op.cluster_id, op.name)
-    if op.adopted:
-        run.machine.files.force(ADOPTED, b"yes")
+    run.machine.adopted |= op.adopted
     if op.adopted and (kube := run.model.control_planes.of(run.machine)) is not None:
         kubeadm.copy_manifests(run.machine)
         kube.owner = op.cluster_id

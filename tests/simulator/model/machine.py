@@ -36,7 +36,6 @@ ETCD_DATA = "/var/lib/etcd/member"
 STRAY = "stray:"
 """The beginning of that file if etcd has started without the cluster's data."""
 BEFORE_REJOIN = "/var/lib/sealcluster/before-rejoin"
-ADOPTED = "/var/lib/sealcluster/adopted"
 REBOOT_REQUIRED = "/run/reboot-required"
 WRITEBACK = 30.0
 """Seconds after which the kernel has written unflushed data to the disk."""
@@ -192,6 +191,8 @@ class Machine:
     image_digests: dict[str, str] = field(default_factory=dict)
     """What the tag of each named when it was last pulled."""
     owner: Owner | None = None
+    adopted: bool = False
+    """True if it ran Kubernetes when it was claimed."""
     fence: int = 0
     generation: Generation | None = None
     journal: dict[str, JournalEntry] = field(default_factory=dict)
@@ -402,7 +403,7 @@ class Machine:
         self.units.remove(SNAPSHOT_TIMER)
         self.store.clear()
         self.files.remove(BEFORE_REJOIN)
-        self.files.remove(ADOPTED)
+        self.adopted = False
         self.files.remove(RECORDS_COPY)
         self.files.remove(PROTECTION_MARK)
         self.mounts = {point: absent for point, absent in self.mounts.items() if absent is None}

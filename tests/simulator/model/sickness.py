@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from sealcluster.core.ops import CreateAddon, HealHost, RebuildRuntime
 from simulator.model.content_ops import can_pull
 from simulator.model.execution import Execution, Failed, simulates
-from simulator.model.machine import ADOPTED, Machine
+from simulator.model.machine import Machine
 from simulator.model.restart_ops import leave
 
 
@@ -57,7 +57,7 @@ async def rebuild_runtime(run: Execution, op: RebuildRuntime) -> None:
     if machine.installing:
         raise Failed(1, "rebuilding the container runtime: a process blocks the reboot")
     lost = {image for image in machine.images if not can_pull(run, image)}
-    if not op.requested and machine.files.exists(ADOPTED):
+    if not op.requested and machine.adopted:
         raise Failed(65, "rebuilding the container runtime: /var/lib/containerd was in use before the host was adopted")
     if not op.requested and lost and machine.units.answers("containerd"):
         raise Failed(65, f"rebuilding the container runtime: the image {min(lost)} cannot be pulled again")
