@@ -13,8 +13,8 @@ from pathlib import Path
 from sealab.command import progress
 from sealab.errors import LabError
 from sealab.oci import Entry
-from sealab.paths import APT, CACHE, locked
-from sealab.requirements import APT_UPDATE, install
+from sealab.paths import CACHE, locked
+from sealab.requirements import APT_UPDATE, install, run_apt
 
 _SUITE = "bookworm"
 
@@ -41,8 +41,7 @@ def versions(packages: tuple[str, ...]) -> dict[str, str]:
     found = _policy(packages)
     if len(found) < len(packages):
         progress("updating the lists of Debian packages")
-        with locked(APT):
-            subprocess.run(APT_UPDATE, check=True, capture_output=True)
+        run_apt(APT_UPDATE, progress)
         found = _policy(packages)
     if missing := set(packages) - set(found):
         raise LabError(f"looking up Debian packages: apt knows no {', '.join(sorted(missing))}; the lab needs Debian 12's")

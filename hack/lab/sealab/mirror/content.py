@@ -41,7 +41,7 @@ def prepare(ref: str, *, arm64: bool = False, upgrades: bool = True) -> list[Pat
     """Returns the folders for `kubernetes:VERSION`, `FLANNEL`, the name of an add-on or `sealcluster`, and builds missing ones.
 
     With `arm64`, they also have what a worker of that architecture runs. Without `upgrades`, they lack what only an upgrade
-    to that image needs.
+    to that image or an earlier recipe needs.
     """
     parts = _parts(ref, arm64=arm64, upgrades=upgrades)
     for part in parts:
@@ -72,7 +72,7 @@ def _parts(ref: str, *, arm64: bool, upgrades: bool = True) -> list[_Part]:
 
     def runtime(folder: Path) -> None:
         for arch in ("", *others):
-            files.write_runtime(folder, arch)
+            files.write_runtime(folder, arch, earlier_recipes=upgrades)
         images.write_haproxy(folder, others)
 
     def kubernetes(folder: Path) -> None:
@@ -93,8 +93,9 @@ def _parts(ref: str, *, arm64: bool, upgrades: bool = True) -> list[_Part]:
     if name != "kubernetes" or not version:
         known = ("kubernetes:VERSION", FLANNEL, "cilium", operator_sources.NAME, *add_ons.ADD_ONS, cloudnative_pg.NAME)
         raise LabError(f"preparing the mirror for {ref}: it has only {', '.join(known)}")
+    tools = ("containerd", "runc", "helm") if upgrades else ("containerd", "runc")
     parts = [
-        _Part("runtime", [*containers.inputs(), *map(origin, ("containerd", "runc", "helm")), origin("helm", HELM_4), *others], runtime),
+        _Part("runtime", [*containers.inputs(), *map(origin, tools), origin("helm", HELM_4), *others], runtime),
         _Part(f"kubernetes-{version}", [*containers.inputs(version), *others], kubernetes),
     ]
     if upgrades and containers.late_etcd(version):

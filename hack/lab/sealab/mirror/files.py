@@ -51,8 +51,8 @@ def write_kubernetes(folder: Path, version: str, arch: str) -> None:
     constants.write_text(_constants(version))
 
 
-def write_runtime(folder: Path, arch: str) -> None:
-    """Writes containerd, runc, crictl, the CNI plugins, the registry and Helm."""
+def write_runtime(folder: Path, arch: str, *, earlier_recipes: bool = True) -> None:
+    """Writes containerd, runc, crictl, the CNI plugins, the registry and Helm. Only `earlier_recipes` take Helm 3."""
     cpu = arch or "amd64"
     containerd = binaries(["containerd", "containerd-shim-runc-v2", "ctr"], arch=arch)
     node = binaries(["crictl", "registry", "coredns", "flanneld", "install-conf"], arch=arch)  # one `go build`
@@ -80,9 +80,11 @@ def write_runtime(folder: Path, arch: str) -> None:
         name = f"registry_{version}_linux_{cpu}.tar.gz"
         _publish(archive, github("distribution/distribution", version) / name, ".sha256", _LINE)
 
-    helm_3 = binary("helm", arch=arch)
     # Only workers have another architecture. They never run Helm, so one build is enough for them.
-    for version, helm in {"3.22.1": helm_3, "4.3.2": helm_3 if arch else binary("helm", HELM_4)}.items():
+    helms = {"4.3.2": binary("helm", arch=arch) if arch else binary("helm", HELM_4)}
+    if earlier_recipes:
+        helms["3.22.1"] = binary("helm", arch=arch)
+    for version, helm in helms.items():
         archive = _archive(folder, {f"linux-{cpu}/helm": helm}, documents=f"linux-{cpu}/")
         _publish(archive, folder / f"files/get.helm.sh/helm-v{version}-linux-{cpu}.tar.gz", ".sha256sum", _NAMED)
 
