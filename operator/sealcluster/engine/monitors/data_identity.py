@@ -9,7 +9,7 @@ from dataclasses import replace
 from sealcluster.core.activities import running_restore
 from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.errors import TransientError
-from sealcluster.core.facts import ClusterFacts, HostFacts, Snapshot
+from sealcluster.core.facts import ClusterFacts, HostFacts
 from sealcluster.core.state import DataRecord
 from sealcluster.engine.state_store import StateStore
 from sealcluster.rules.etcd.data_identity import loss_in, next_setback, reached_by_most, recorded_data
@@ -26,8 +26,8 @@ class DataMonitor:
         self._of_members: dict[str, DataLoss | None] = {}
         self._of_api_servers: Mapping[str, DataLoss] = {}
         self._revisions: dict[str, int] = {}
-        self._snapshots: dict[str, tuple[Snapshot, ...]] = {}
-        self._stored_with: object = None
+        self._occasions: dict[str, object] = {}
+        self._revision_is_due = False
 
     def expected(self) -> DataRecord | None:
         """Return what the answer to a question that is asked now must fit; None while etcd is created or restored."""
@@ -74,7 +74,7 @@ class DataMonitor:
             return
         self._of_members[name] = loss_in(mark, expected)
         if setback is None and mark.uid == expected.uid:
-            self._snapshots[name] = facts.snapshots[:1]
+            self._note_occasion(f"snapshots of {name}", facts.snapshots[:1])
             self._advance(name, mark.revision)
 
     def saw_api(self, cluster: ClusterFacts, losses: Mapping[str, DataLoss], expected: DataRecord, *, is_proven: bool) -> None:
@@ -95,19 +95,27 @@ class DataMonitor:
         reached = reached_by_most(self._revisions.get(name, 0) for name in members)
         self._record = replace(self._record, revision=max(self._record.revision, reached))
 
+    def _note_occasion(self, what: str, value: object) -> None:
+        """Have the revision stored if this has changed since it was last seen. So an idle cluster writes nothing."""
+        if self._occasions.get(what, value) != value:
+            self._revision_is_due = True
+        self._occasions[what] = value
+
     async def save(self, cluster: ClusterFacts) -> None:
-        """Store the record if it has news. A higher revision waits for a change of Nodes or a snapshot, so that an idle cluster writes nothing."""
+        """Store the record if it has news. A higher revision alone waits for an occasion."""
         if self.expected() is None or self._store.read_only:
             return
         state = self._store.state
         setbacks = {name: each for name, each in self._record.setbacks.items() if name in state.inventory}
         record = self._record = replace(self._record, setbacks=setbacks)
-        occasion = (replace(record, revision=0), len(cluster.nodes), dict(self._snapshots))
-        if occasion == self._stored_with or record == recorded_data(state):
+        self._note_occasion("Nodes", len(cluster.nodes))
+        before = recorded_data(state)
+        compared = record if self._revision_is_due else replace(record, revision=before.revision)
+        if compared == before:
             return
         try:
             await self._store.update(lambda stored: replace(stored, data=record))
         except TransientError as error:  # this process knows it meanwhile, and the next observation tries again
             log.info("recording the identity of etcd's data: %s", error)
             return
-        self._stored_with = occasion
+        self._revision_is_due = False
