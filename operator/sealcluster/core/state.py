@@ -141,7 +141,11 @@ class Setback(Record):
     member_id: str
     uid: str
     boot_id: str
-    """The boot of its host in which it was last seen to be behind. Empty once it has caught up by its own writes."""
+    """The boot of its host in which it was last seen."""
+    mounts: tuple[str, ...] = ()
+    """The mount points of the host's data when it was first seen."""
+    caught_up: bool = False
+    """True if it was no longer behind when it was last seen."""
     behind_snapshot: bool = False
     """True if the host has a snapshot of newer data."""
 

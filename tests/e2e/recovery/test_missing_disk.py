@@ -15,6 +15,7 @@ FIRST = {name: control_plane[0] for name, (control_plane, _) in CLUSTERS.items()
 ADD_DISK = "mkdir -p /var/etcd-disk /var/lib/etcd && echo '/var/etcd-disk /var/lib/etcd none bind,nofail 0 0' >>/etc/fstab"
 REMOVE_DISK = r"sed -i '\#/var/lib/etcd#d' /etc/fstab"
 AS_BEFORE_RECIPE_5 = "rm /etc/kubernetes-mounts/kubelet"
+NOT_MOUNTED = "mounted at /var/lib/etcd"
 OUTAGE = 600
 """Seconds without the disk. Every automatic repair and rejoin would have begun by then."""
 
@@ -30,9 +31,9 @@ def fleet(module_managed):
     return managed
 
 
-def reboot_after(fleet, command):
-    for host in FIRST.values():
-        machine = fleet.site.lab.machines[host]
+def reboot_after(fleet, command, names=tuple(CLUSTERS)):
+    for name in names:
+        machine = fleet.site.lab.machines[FIRST[name]]
         machine.exec(f"{command} && sync")
         faults.reboot(fleet.site.lab, machine)
 
@@ -47,6 +48,19 @@ def message_with(fleet, name, text):
     return message
 
 
+def follow_remedy(fleet, name, request):
+    """Wait for Ready, and make this request if the status asks for it. Beside a quorum, an empty member may also catch up by itself."""
+
+    def asked():
+        return re.search(rf"sealcluster\.io/{request}=[^\s;]+", fleet.condition("Stalled", name)["message"])
+
+    found = fleet.told("Ready or a remedy", lambda: asked() or fleet.is_ready(name), 300, name)
+    if found is not True:
+        print(f"{name}: {found.string}")  # noqa: T201 - for people
+        fleet.kubectl("annotate", "sealcluster", name, "--overwrite", found[0])
+    fleet.ready(name)
+
+
 def objects(fleet, name):
     items = fleet.cluster(name).get("nodes,deployments,configmaps")["items"]
     return {(item["kind"], item["metadata"]["name"], item["metadata"]["uid"]) for item in items}
@@ -56,15 +70,16 @@ def journals(fleet, hosts):
     return {host: journal(fleet.site.lab.machines[host]) for host in hosts}
 
 
-def test_an_empty_etcd_costs_nothing_but_the_mount(fleet, limit):
+def test_a_missing_disk_costs_nothing_but_the_mount(fleet, limit):
     for name in CLUSTERS:
         fleet.cluster(name).kubectl("create", "configmap", "after-the-snapshot")
     before = {name: objects(fleet, name) for name in CLUSTERS}
-    reboot_after(fleet, f"{REMOVE_DISK} && {AS_BEFORE_RECIPE_5}")
+    reboot_after(fleet, f"{REMOVE_DISK} && {AS_BEFORE_RECIPE_5}", ["small"])
+    reboot_after(fleet, REMOVE_DISK, ["large"])
     began = time.monotonic()
     others = journals(fleet, fleet.site.lab.machines.keys() - set(FIRST.values()))
-    for name, host in FIRST.items():
-        assert "/var/lib/etcd" in message_with(fleet, name, f"etcd has lost its data on {host}")
+    assert "/var/lib/etcd" in message_with(fleet, "small", "etcd has lost its data on m1")
+    message_with(fleet, "large", NOT_MOUNTED)
     print(f"both were named after {time.monotonic() - began:.0f} s")  # noqa: T201 - for people
     limit(time.monotonic() - began, 120, "naming the lost data")
 
@@ -79,6 +94,16 @@ def test_an_empty_etcd_costs_nothing_but_the_mount(fleet, limit):
         assert objects(fleet, name) == before[name]
 
 
+def test_one_of_three_members_gets_its_disk_back_after_it_has_started_empty(fleet):
+    before, first = objects(fleet, "large"), fleet.site.lab.machines[FIRST["large"]]
+    reboot_after(fleet, f"{REMOVE_DISK} && {AS_BEFORE_RECIPE_5}", ["large"])
+    message_with(fleet, "large", NOT_MOUNTED)
+    fleet.told("etcd to start", lambda: first.exec("test -d /var/lib/etcd/member/wal", check=False).returncode == 0, 120, "large")
+    reboot_after(fleet, f"rm -rf /var/lib/etcd/member; {ADD_DISK}", ["large"])
+    follow_remedy(fleet, "large", "repair")
+    assert objects(fleet, "large") == before
+
+
 def test_the_kubelet_waits_for_the_disk_and_the_remedy_does_without_it(fleet):
     before = {name: objects(fleet, name) for name in CLUSTERS}
     reboot_after(fleet, REMOVE_DISK)
@@ -87,10 +112,7 @@ def test_the_kubelet_waits_for_the_disk_and_the_remedy_does_without_it(fleet):
         line, file = re.search(r"add the line (\S+) to (\S+)", message_with(fleet, name, "add the line")).groups()
         assert machine.exec("crictl ps -q --name etcd").stdout == b""
         machine.exec(f"echo {line} >>{file}")
-    for name, request in (("small", "restore"), ("large", "repair")):
-        message = message_with(fleet, name, f"sealcluster.io/{request}=")
-        fleet.kubectl("annotate", "sealcluster", name, re.search(r"sealcluster\.io/\w+=[^\s;]+", message)[0])
-    for name in CLUSTERS:
-        fleet.ready(name, 900)
+    follow_remedy(fleet, "small", "restore")
+    follow_remedy(fleet, "large", "repair")
     assert objects(fleet, "large") == before["large"]
     assert objects(fleet, "small") == {each for each in before["small"] if each[1] != "after-the-snapshot"}

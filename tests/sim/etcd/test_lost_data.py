@@ -53,6 +53,8 @@ def test_mounting_the_disk_is_the_whole_repair(hosts):
         mount = start_empty(sim.model, sim.machine("m1"))
         message = await assert_named_and_left_alone(sim)
         assert message.index("mount it") < message.index("kubectl")
+        offers_restore = any("restore" in report.conditions[C.STALLED].message for report in sim.operators[-1].reports)
+        assert offers_restore == (hosts == SMALL)
         mount()
         await sim.settled(5 * MINUTE)
         assert sim.work() == {}
@@ -101,7 +103,8 @@ def test_the_only_member_with_the_latest_writes_stays_beside_a_maintenance():
     simulate(guarded(*LARGE), scenario)
 
 
-def test_the_empty_member_cannot_replace_the_data_of_the_others():
+@pytest.mark.parametrize("hosts", [SMALL, LARGE])
+def test_the_empty_member_cannot_replace_better_data(hosts):
     async def scenario(sim):
         await sim.settled()
         start_empty(sim.model, sim.machine("m1"))
@@ -110,7 +113,7 @@ def test_the_empty_member_cannot_replace_the_data_of_the_others():
         await assert_named_and_left_alone(sim, 2)
         assert f"restoring etcd from m1/data: {LOST}" in [problem.message for problem in sim.last.problems]
 
-    simulate(guarded(*LARGE), scenario)
+    simulate(guarded(*hosts), scenario)
 
 
 def test_the_host_without_its_disk_can_be_replaced_by_another_one():
@@ -210,13 +213,22 @@ def test_older_data_stay_older_when_their_revision_has_caught_up(hosts):
     simulate(guarded(*hosts), scenario)
 
 
-def test_an_old_copy_below_the_mount_point_is_forgotten_once_the_disk_is_back():
+@pytest.mark.parametrize(("minutes", "is_mount", "needs_confirmation"), [(1, False, False), (9, True, False), (9, False, True)])
+def test_no_write_is_lost_when_the_right_disk_replaces_an_old_copy(minutes, is_mount, needs_confirmation):
     async def scenario(sim):
         await sim.settled()
-        mount = await revert_to_before_a_join(sim)
-        await assert_named_and_left_alone(sim, 1)
+        revert = save_disks(sim.model, [sim.machine("m1")])
+        await asyncio.sleep(7 * MINUTE)
+        await snapshot(sim)
+        write(sim, "after-the-snapshot")
+        mount = revert()
+        await assert_named_and_left_alone(sim, minutes)
         mount()
-        await sim.settled(5 * MINUTE)
-        assert sim.work() == {}
+        if is_mount:
+            sim.machine("m1").mounts["/var/lib/etcd"] = None
+        if needs_confirmation:
+            annotate(sim, command_in(await assert_named_and_left_alone(sim, 3)))
+        await sim.settled(10 * MINUTE)
+        assert has(sim, "after-the-snapshot")
 
-    simulate(guarded(*SMALL), scenario)
+    simulate(guarded("m1"), scenario)

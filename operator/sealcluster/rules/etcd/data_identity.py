@@ -28,8 +28,8 @@ def loss_in(mark: DataMark, expected: DataRecord) -> DataLoss | None:
 def next_setback(facts: HostFacts, expected: DataRecord, former: Setback | None) -> Setback | None:
     """Return the setback of this host's member after an observation, or None if its data have not gone back in time.
 
-    Older data reach any revision if they run for long enough. So a setback ends only if the member was behind when it
-    was last seen, and is not after a reboot: the right disk is back.
+    Older data reach any revision if they run for long enough. So a setback ends only with a reboot, which has either
+    brought the member forward or brought a mount back.
     """
     if facts.etcd is None or facts.etcd.data is None:
         return former
@@ -40,13 +40,16 @@ def next_setback(facts: HostFacts, expected: DataRecord, former: Setback | None)
     if former is not None and (former.member_id, former.uid) != (facts.etcd.member_id, mark.uid):
         former = None
     is_behind_snapshot = mark.revision < _snapshot_revision(facts)
+    mounts = tuple(sorted(facts.mounts.mounted))
     if loss is DataLoss.OLDER_DATA or is_behind_snapshot:
-        was_behind_snapshot = former is not None and former.behind_snapshot
-        return Setback(facts.etcd.member_id, mark.uid, facts.boot_id, is_behind_snapshot or was_behind_snapshot)
+        setback = former or Setback(facts.etcd.member_id, mark.uid, facts.boot_id, mounts)
+        return replace(setback, boot_id=facts.boot_id, caught_up=False, behind_snapshot=setback.behind_snapshot or is_behind_snapshot)
     if former is None:
         return None
-    has_caught_up_by_itself = former.boot_id in ("", facts.boot_id)
-    return replace(former, boot_id="") if has_caught_up_by_itself else None
+    has_other_disk = not former.caught_up or mounts != former.mounts
+    if has_other_disk and facts.boot_id != former.boot_id:
+        return None
+    return replace(former, boot_id=facts.boot_id, caught_up=True)
 
 
 def _snapshot_revision(facts: HostFacts) -> int:

@@ -12,6 +12,7 @@ from sealcluster.core.requests import unused_value
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.commands import Offer, offer, repair_command, restore_command
 from sealcluster.rules.etcd.damage import damage_of
+from sealcluster.rules.etcd.data_identity import recorded_data
 from sealcluster.rules.etcd.restore import OWN_DATA, members
 from sealcluster.rules.etcd.restore_checks import remedy_for_damage
 from sealcluster.rules.names import ETCD_RESTORE
@@ -34,6 +35,9 @@ def _problem(view: ClusterView, host: HostView, loss: DataLoss) -> Problem:
         mount = "mount it, make sure that /etc/fstab does so at boot, and reboot the host, which loses nothing"
         otherwise += f" list {missing} in {IGNORED_MOUNTS} on the host, and"
     second = _remedy_without_disk(view, host, loss)
+    if loss is DataLoss.BEHIND_SNAPSHOT and _may_have_its_disk_again(view, host):
+        otherwise += " restore one of `sealcluster snapshots`; if the right disk is back already,"
+        second = _offer_own_data(view, host, "confirm its data")
     remedy = f"{mount}; {otherwise} {second}"
     if isinstance(second, Offer):
         remedy = offer(remedy, second.annotations, mount)
@@ -46,10 +50,26 @@ def _remedy_without_disk(view: ClusterView, host: HostView, loss: DataLoss) -> s
     others_are_healthy = etcd.redundant and etcd.healthy_voters == len(etcd.voters) - 1
     if others_are_healthy and damage_of(view, host) and not view.adopted:
         return f"replace the member with a copy of the others: {repair_command(view, host.name)}"
+    if view.cluster.reachable:  # the others have every write, so a restore would only stop them
+        return "remove the host from spec.hosts and add it again"
     if loss is DataLoss.OLDER_DATA and _has_newest_data_left(view, host):
-        request = unused_value(view.state, RESTORE_ANNOTATION, f"{host.name}/{OWN_DATA}")
-        return offer(f"go on with the older ones: {restore_command(view, request)}", {RESTORE_ANNOTATION: request}, "")
+        return _offer_own_data(view, host, "go on with the older ones")
     return remedy_for_damage(view)
+
+
+def _offer_own_data(view: ClusterView, host: HostView, text: str) -> Offer:
+    """Return the remedy that makes the member's present data the cluster's."""
+    request = unused_value(view.state, RESTORE_ANNOTATION, f"{host.name}/{OWN_DATA}")
+    return offer(f"{text}: {restore_command(view, request)}", {RESTORE_ANNOTATION: request}, "")
+
+
+def _may_have_its_disk_again(view: ClusterView, host: HostView) -> bool:
+    """Return True if only a person can tell whether old data have caught up, or the right ones are back."""
+    record = recorded_data(view.state)
+    setback = record.setbacks.get(host.name)
+    if setback is None or missing_mounts(host) or view.cluster.reachable:
+        return False
+    return setback.caught_up and setback.uid == record.uid
 
 
 def _has_newest_data_left(view: ClusterView, host: HostView) -> bool:

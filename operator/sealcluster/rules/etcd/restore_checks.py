@@ -131,10 +131,11 @@ def _snapshot_exists(view: ClusterView, request: str) -> Obstacle | None:
 
 
 def _data_are_ours(view: ClusterView, request: str) -> Obstacle | None:
-    """Require that a member which has started empty does not replace the data of those that still have the cluster's."""
+    """Require that a member which has started empty does not replace the cluster's data, while another member or a snapshot has them."""
     name, revision = parse_request(request)
     restores_other_data = revision == 0 and view.hosts[name].lost_data is DataLoss.OTHER_DATA
-    if restores_other_data and _best_survivor(view) is not None:
+    has_better_data = _best_survivor(view) is not None or _other_snapshot(view, math.inf) is not None
+    if restores_other_data and has_better_data:
         return Obstacle(f"etcd has lost its data on {name}")
     return None
 
