@@ -4,6 +4,7 @@ The handover needs a working operator, but neither healthy applications nor heal
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from sealcluster.api import ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION, AddOnState, SealCluster, SealClusterSpec
 from sealcluster.api.built_in import OPERATOR, own_version
@@ -36,8 +37,8 @@ def obstacle(view: ClusterView, plans: Mapping[str, PhasePlan], *, is_new: bool)
     """
     if not view.initialized or (is_new and not all(map(view.joined, view.desired))):
         return "it is not built yet"
-    if not view.cluster.reachable:
-        return "no API server answers"
+    if why := _fault_of_api(view):
+        return why
     if view.hold is not None or view.state.from_backup:
         return "the hosts have not confirmed these records"
     if view.restoring or _is_unfinished(plans.get(ETCD_RESTORE)):
@@ -90,6 +91,12 @@ def _is_unfinished(plan: PhasePlan | None) -> bool:
     return plan is not None and bool(plan.problems or any(not action.housekeeping for action in plan.actions))
 
 
+def _fault_of_api(view: ClusterView) -> str:
+    if view.without_data:
+        return f"etcd has lost its data on {', '.join(host.name for host in view.without_data)}"
+    return "" if view.cluster.reachable else "no API server answers"
+
+
 def _fault_of_operator(view: ClusterView, plans: Mapping[str, PhasePlan]) -> str:
     image = next((image for image in view.applications if image.name == OPERATOR), None)
     is_refused = any(problem.subject == OPERATOR and problem.phase for plan in plans.values() for problem in plan.problems)
@@ -114,6 +121,19 @@ def may_have_records_inside(state: StateRecord | None, *, has_base: bool) -> boo
         return False
     entries = (entry for entry in state.accepted.get("images", ()) if entry.get("name") == OPERATOR)
     return has_base or any(field_at(entry.get("values"), "selfManaged", "enabled") is True for entry in entries)
+
+
+def with_observations(copy: StateRecord, ours: StateRecord) -> StateRecord:
+    """Return a host's copy of the state record with what only ours has.
+
+    A copy never has the identity of etcd's data, and gets new mounts only together with another change.
+    """
+    copy = replace(copy, data=ours.data)
+    if copy.generation != ours.generation:
+        return copy
+    machines = {name: entry.machine_id for name, entry in copy.inventory.items()}
+    same = {name: entry for name, entry in ours.inventory.items() if entry.machine_id == machines.get(name)}
+    return copy.with_mounts({name: entry.mounts for name, entry in same.items() if entry.mounts})
 
 
 def awaits_api(view: ClusterView) -> bool:

@@ -4,6 +4,9 @@ import asyncio
 import base64
 import copy
 import json
+import re
+import shlex
+from dataclasses import replace
 
 import pytest
 import yaml
@@ -11,14 +14,19 @@ import yaml
 from sealcluster.cli.input import own_operator
 from sealcluster.core.objects import ObjectId
 from sealcluster.core.paths import OPERATOR_NAMESPACE, RECORDS_COPY
+from sealcluster.core.state import DataRecord, StateRecord
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.own_records import OwnRecords
 from sealcluster.kube.pivot import put_text
 from sealcluster.kube.records import secret
 from sealcluster.kube.resources import DEPLOYMENTS, SEALCLUSTERS, SECRETS
 from simulator import add_ons
+from simulator.clock import VirtualClock
+from simulator.fake_kube import FakeKube
+from simulator.lost_data import start_empty
 from simulator.model.objects import ObjectApi
 
+from .conftest import CRD, ModelConnections
 from .own_cluster import OPERATOR, OwnCluster, operator_image
 
 pytestmark = pytest.mark.scenarios
@@ -545,3 +553,97 @@ def test_keys_that_another_cluster_uses_stay_with_a_warning(own):
     (own.cli.folder / "cluster.yaml").write_text(yaml.safe_dump(document))
     done = own.cli("apply", "-f", str(own.cli.folder / "cluster.yaml"))
     assert (done.code, "SSH credentials stay in the cluster" in done.err, secrets(own)) == (0, True, {"default-ssh"}), done.err
+
+
+@pytest.fixture
+def three(cli, monkeypatch):
+    """A cluster of three members that manages itself."""
+    monkeypatch.setenv("SEALCLUSTER_MIRROR", "https://mirror.invalid")
+    cluster = OwnCluster(cli)
+    cli.machines("a", "b", "c")
+    assert cli.run("--self-managed", masters="10.0.0.11-10.0.0.13").code == 0
+    yield cluster
+    cluster.end()
+
+
+def empty_first_member(own, monkeypatch):
+    """Starts the first member without its data. Returns the store of its API server, which has none of the operator's objects."""
+    empty, real = FakeKube(VirtualClock(), CRD), ModelConnections.api
+    uid = own.model.control_planes.of(own.model.machine("a")).etcd.uid
+
+    async def api(connections, *arguments):
+        facts = await own.environment.workloads.open(*arguments).facts()
+        return KubeClient(empty) if facts.reachable and facts.data.uid != uid else await real(connections, *arguments)
+
+    async def reboot():
+        start_empty(own.model, own.model.machine("a"))
+        await asyncio.sleep(90)
+
+    monkeypatch.setattr(ModelConnections, "api", api)
+    own.run(reboot())
+    return empty.store
+
+
+def local_state(cli):
+    return StateRecord.loads((cli.state / "default/state.json").read_text())
+
+
+def save_local_state(cli, state):
+    (cli.state / "default/state.json").write_text(state.dumps())
+
+
+def follow_remedy(cli, text):
+    done = cli(*shlex.split(re.findall(r"sealcluster ((?:restore|repair) [^\n;`]+)", text)[-1]), "--yes")
+    assert (done.code, "is ready and manages itself" in done.err) == (0, True), done.err
+
+
+@pytest.mark.parametrize("knows_identity", [True, False])
+def test_the_operator_is_found_beside_an_empty_member(cli, three, monkeypatch, knows_identity):
+    if not knows_identity:
+        save_local_state(cli, replace(local_state(cli), data=DataRecord()))
+    empty = empty_first_member(three, monkeypatch)
+    three.wait(lambda: "sealcluster repair" in str(three.condition("Stalled")), 900)
+    status = cli("status")
+    assert "warning" not in status.err
+    follow_remedy(cli, status.out)
+    assert empty.objects == {}
+
+
+def test_the_handover_waits_until_an_empty_member_is_replaced(cli, three, monkeypatch):
+    empty = empty_first_member(three, monkeypatch)
+    assert cli("take-back").code == 0
+    retry = cli("retry")
+    assert "not handed over to its operator: etcd has lost its data on default-m1" in retry.err
+    follow_remedy(cli, retry.err)
+    assert empty.objects == {}
+
+
+def test_take_back_from_an_empty_etcd_keeps_the_identity_and_leads_to_a_restore(cli, own, monkeypatch):
+    own.take_snapshot()
+    own.enabled = False
+    uid = local_state(cli).data.uid
+    empty = empty_first_member(own, monkeypatch)
+    status = cli("status")
+    assert "etcd has lost its data on default-m1" in status.err
+    assert cli("take-back").code == 0
+    assert local_state(cli).data.uid == uid != ""
+    retry = cli("retry")
+    own.enabled = True
+    follow_remedy(cli, retry.err)
+    assert empty.objects == {}
+
+
+def test_take_back_keeps_mounts_that_the_copy_on_the_hosts_lacks(cli, own, monkeypatch):
+    own.enabled = False
+    mounts = {"/var/lib/etcd": "/"}
+    save_local_state(cli, local_state(cli).with_mounts({"default-m1": mounts}))
+    empty_first_member(own, monkeypatch)
+    assert cli("take-back").code == 0
+    assert local_state(cli).inventory["default-m1"].mounts == mounts
+
+
+def test_an_identity_from_before_a_restore_raises_no_alarm(cli, own):
+    state = local_state(cli)
+    save_local_state(cli, replace(state, init=replace(state.init, etcd_cluster_id="former"), data=DataRecord("former", "other", 10**12)))
+    assert "warning" not in cli("status").err
+    assert local_state(cli).data.uid == state.data.uid

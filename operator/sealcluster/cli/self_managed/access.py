@@ -21,12 +21,14 @@ from sealcluster.cli.output.status_tree import StatusView
 from sealcluster.cli.session import desired_of, observe_once
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.cli.state.records import Records
+from sealcluster.core.activities import running_restore
 from sealcluster.core.errors import SealError, TerminalError, TransientError
+from sealcluster.core.facts import ClusterFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.identity import OF_THIS_COMPUTER
 from sealcluster.core.key_files import KEY_FILES
 from sealcluster.core.paths import OPERATOR_NAMESPACE, RECORDS_COPY
-from sealcluster.core.ports import PKI, ApiServer, HostTarget, SshWay
+from sealcluster.core.ports import PKI, ApiServer, HostTarget, SshWay, Workload
 from sealcluster.core.presence import Presence, absent, unknown
 from sealcluster.core.records_copy import NewerFormat, RecordsCopy
 from sealcluster.core.sides import local_form
@@ -41,6 +43,8 @@ from sealcluster.kube.pivot import resource_of
 from sealcluster.kube.presence import PresenceReader, by_deployment, lease_of
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.read_only import ReadOnlyManagement
+from sealcluster.rules.etcd.data_identity import loss_in, recorded_data
+from sealcluster.rules.handover import with_observations
 
 log = logging.getLogger("sealcluster.cli")
 
@@ -57,18 +61,25 @@ class OwnCluster:
         self._status: SealClusterStatus | None = None
         self._login = records.secret(secret_name(self.cluster))
         self._presence = PresenceReader(now)
+        self._without_data: set[str] = set()
         self.later_release: LaterRelease | None = None
         """Set if a host has records that this release cannot read, and that are not older than ours. Only readers may go on then."""
 
     async def connect(self) -> KubeClient:
-        """Returns a client for the cluster's API. Raises TransientError if no API server answers.
+        """Returns a client for the cluster's API. Raises TransientError if no API server answers from the cluster's data.
 
-        The operator may have replaced hosts or keys since the last contact. The hosts' copy of the records then tells.
+        Since the last contact, hosts or keys may have been replaced, or etcd restored. The hosts' copy of the records then tells.
         """
         client = await self._ready_api()
         if client is None:
             await self.read_hosts()
             client = await self._ready_api()
+        if client is None and self._without_data:
+            raise TransientError(
+                f"reaching the operator inside {self.name}: etcd has lost its data on {', '.join(sorted(self._without_data))}",
+                reason=Reason.ENDPOINT_UNREACHABLE,
+                remedy=f"if etcd's disk is not mounted, mount it and reboot the host; otherwise {_way_back(self.name)}",
+            )
         if client is None:
             raise TransientError(
                 f"reaching the operator inside {self.name}: no API server answers",
@@ -168,9 +179,30 @@ class OwnCluster:
         return [host for host in hosts if host.is_control_plane or host.was_control_plane]
 
     async def _ready_api(self) -> KubeClient | None:
+        """Returns a client for the first API server that has the cluster's data; None if there is none."""
         endpoint, hosts = self.cluster.spec.endpoint, (host for host in self._control_plane() if host.api_address)
         servers = [ApiServer(h.name, h.api_address, int(endpoint.port), SshWay(partial(self._target, h), h.node_ip)) for h in hosts]
-        return await self._connections.api(self.name, servers, "kubernetes" if self.state.adopted else str(endpoint.domain), self.pki)
+        domain = "kubernetes" if self.state.adopted else str(endpoint.domain)
+        workloads = self._connections.ports(self.records.management).workloads
+        is_copy = handover.load(self.records.directory) is not None  # then a setback on record may have ended long ago
+        self._without_data = set() if is_copy else set(recorded_data(self.state).setbacks)
+        while servers := [server for server in servers if server.host not in self._without_data]:
+            workload = workloads.open(self.name, servers, domain, self.pki)
+            facts = await workload.facts()
+            if not facts.reachable:
+                break
+            if await self._has_own_data(workload, facts):
+                checked = [server for server in servers if server.host == facts.answered_by]
+                return await self._connections.api(self.name, checked, domain, self.pki)
+            self._without_data.add(facts.answered_by)
+        return None
+
+    async def _has_own_data(self, workload: Workload, facts: ClusterFacts) -> bool:
+        """Returns True if an answer fits the recorded identity of the data. Without one, it only must not be from an empty etcd."""
+        expected = recorded_data(self.state)
+        if expected.uid and facts.data is not None and not running_restore(self.state):
+            return loss_in(facts.data, expected) is None
+        return facts.has_dns_deployment or bool(await workload.kubeadm_version())
 
     async def _target(self, host: HostView) -> HostTarget:
         secrets = ReadOnlyManagement(self.records.management, self._referenced())
@@ -186,7 +218,7 @@ class OwnCluster:
         if state.current_generation.number >= self.state.current_generation.number:
             metadata = self.cluster.metadata.model_copy(update={"labels": cluster.metadata.labels})
             self.cluster, self.pki = cluster.model_copy(update={"metadata": metadata}), pki
-            self.state = replace(state, fence=self.state.fence, holder=self.state.holder)
+            self.state = replace(with_observations(state, self.state), fence=self.state.fence, holder=self.state.holder)
 
     async def _copy_on(self, host: HostView) -> tuple[SealCluster, StateRecord, PKI] | None:
         """Returns the records on a host; None if it has none, or does not answer. Another host or the local copy then serves."""
