@@ -6,8 +6,9 @@ without it no operator reads the other records, so an interrupted pivot can simp
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
+from http import HTTPStatus
 from typing import Any
 
 from sealcluster.api import parse
@@ -18,6 +19,7 @@ from sealcluster.core.state import StateRecord
 from sealcluster.kube import secret_data
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.dropped_fields import refuse_dropped_fields
+from sealcluster.kube.errors import NotFound, Refused
 from sealcluster.kube.management import KubeManagement
 from sealcluster.kube.pki_store import ENCRYPTION, REQUIRED, suffixes
 from sealcluster.kube.resources import CONFIGMAPS, SEALCLUSTERS, SECRETS, Resource
@@ -61,10 +63,11 @@ class Handover:
         self._doing = doing
         self._management = KubeManagement(client, namespace, name)
 
-    async def look(self, parcel: Parcel) -> tuple[Piece, ...]:
+    async def look(self, parcel: Parcel, warn: Callable[[str], None] | None = None) -> tuple[Piece, ...]:
         """The planned changes in order; changes nothing. All are `keep` if the pivot was completed before.
 
         Raises TerminalError if there are records of another cluster, or newer records of this one, or if the CRD lacks a field of the spec.
+        With `warn`, it is no error that the namespace or the permission to create the SealCluster is still missing.
         """
         await self._client.first(SEALCLUSTERS, self._namespace)  # raises NotFound if the CRD is not installed
         present = await self._client.find(SEALCLUSTERS, self._name, self._namespace)
@@ -90,9 +93,19 @@ class Handover:
         hosts = len(parcel.document["spec"]["hosts"])
         pieces.append(Piece(KEEP if done else CREATE, "SealCluster", self._name, f"{hosts} host{'s' if hosts != 1 else ''}"))
         if not done:
-            answer = await self._create_cluster(parcel, dry_run=True)
-            refuse_dropped_fields(parse(parcel.document).spec, answer, f"{self._doing} {self._name}")
+            await self._check_crd(parcel, warn)
         return tuple(pieces)
+
+    async def _check_crd(self, parcel: Parcel, warn: Callable[[str], None] | None) -> None:
+        try:
+            answer = await self._create_cluster(parcel, dry_run=True)
+        except (NotFound, Refused) as error:
+            lacks_access = isinstance(error, NotFound) or error.status == HTTPStatus.FORBIDDEN
+            if warn is None or not lacks_access:
+                raise
+            warn(f"warning: the CRD could not be checked for the fields of this spec: {error.message}")
+        else:
+            refuse_dropped_fields(parse(parcel.document).spec, answer, f"{self._doing} {self._name}")
 
     async def write(self, parcel: Parcel) -> tuple[Piece, ...]:
         """Check again, then write everything. Returns the changes."""

@@ -5,6 +5,7 @@ import yaml
 
 from sealcluster.cli.input import own_operator
 from sealcluster.cli.self_managed import changes
+from simulator.fake_kube import StatusError
 from simulator.model.images import CNI, ROOTFS
 
 from .own_cluster import OwnCluster, operator_image
@@ -50,6 +51,21 @@ def test_a_pivot_writes_nothing_until_the_spec_fits_the_crd(cli):
     assert (cli.environment.kube.store.objects, (cli.state / "default/state.json").read_text()) == ({}, state)
     assert apply(cli, {}).code == 0
     assert cli(*PIVOT).code == 0
+
+
+@pytest.mark.parametrize(("status", "reason", "passes"), [(403, "Forbidden", True), (404, "NotFound", True), (422, "Invalid", False)])
+def test_only_the_dry_run_of_a_pivot_does_without_the_namespace_and_the_right_to_create(cli, monkeypatch, status, reason, passes):
+    def refuse(*_):
+        raise StatusError(status, reason, 'namespaces "clusters" not found' if status == 404 else reason)
+
+    cli.machines("a")
+    assert cli.run().code == 0
+    monkeypatch.setattr(type(cli.environment.kube.store), "create", refuse)
+    done = cli(*PIVOT, "--dry-run")
+    assert (done.code == 0, "the CRD could not be checked" in done.err) == (passes, passes), done.err
+    state = (cli.state / "default/state.json").read_text()
+    assert cli(*PIVOT).code != 0
+    assert (cli.state / "default/state.json").read_text() == state
 
 
 def test_a_recovery_writes_nothing_if_the_crd_drops_a_field(cli, backup):  # noqa: F811 - the fixture

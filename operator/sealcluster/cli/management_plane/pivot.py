@@ -70,7 +70,7 @@ async def transfer(
     objects = Handover(client, destination.namespace, cluster.name)
     handed = superseded(state, f"pivot to {destination.namespace}/{destination.name}")
     parcel = await _parcel(records, cluster, handed, inside=destination.inside)
-    pieces = await objects.look(parcel)  # raises TerminalError before anything is written
+    pieces = await objects.look(parcel, print_message if dry_run else None)  # raises TerminalError before anything is written
     if handed != state and pieces[-1].todo == KEEP:
         raise invalid_spec(
             f"handing over {cluster.name}: {destination} exists, and the records there are not these",
