@@ -44,6 +44,12 @@ def metadata(**fields):
     return {FILE: CLUSTER | {"metadata": {"name": "a", **fields}}}
 
 
+def generating(name="settings", **inputs):
+    return {"configMapGenerator": [{"name": name, **inputs}]}
+
+
+SETTINGS = {"kind": "ConfigMap", "name": "settings"}
+REPLACING = {"replacements": [{"source": SETTINGS, "targets": [{"select": {"name": "a"}, "fieldPaths": ["metadata.name"]}]}]}
 ONE_LESS = {FILE: cluster(deletionPolicy="Reset", hosts=HOSTS[:4])}
 UNKNOWN = {
     "dropped from resources": (listing(), {LIST: "resources: []\n# - a.yaml\n"}),
@@ -61,6 +67,9 @@ UNKNOWN = {
     "manifest under a patch": (patching(name="a"), ONE_LESS),
     "component": (listing(components=["../c"]) | {"c/Kustomization": {}}, {"c/Kustomization": {"namePrefix": "x"}}),
     "transformer": (listing(transformers=["t.yaml"]) | {"prod/t.yaml": {"prefix": "a"}}, {"prod/t.yaml": {"prefix": "b"}}),
+    "generated replacement": tuple(listing(**generating(literals=[text]), **REPLACING) for text in ("n=a", "n=b")),
+    "generated variable": (listing(**generating(envs=["e"]), vars=[{"objref": SETTINGS}]) | {"prod/e": "n=a"}, {"prod/e": "n=b"}),
+    "generated in a base": (listing("../b", **REPLACING) | {"b/Kustomization": generating(files=["n=f"]), "b/f": "a"}, {"b/f": "b"}),
     "remote base": (listing("https://git.example/b?ref=1"), listing("https://git.example/b?ref=2")),
     "moved": ({}, {FILE: None, "archive/a.yaml": CLUSTER}),
     "link deleted": ({"on/prod": Path("../prod")}, {"on/prod": None}),
@@ -84,6 +93,8 @@ UNKNOWN = {
     "inside another object": ({"values.yaml": {"extra": [cluster("b", 2)]}}, {"values.yaml": {"extra": []}}),
     "input of a template": ({"b/b.jsonnet": "{kind: 'SealCluster'}", "b/hosts.json": "[1]"}, {"b/hosts.json": "[]"}),
     "former file empty": ({FILE: ""}, {FILE: CLUSTER}),
+    "former file an error text": ({FILE: "Error: accumulating resources\n"}, {FILE: CLUSTER}),
+    "former file encrypted": ({FILE: "\0GITCRYPT\0abc"}, {FILE: CLUSTER}),
     "former file too long": ({FILE: yaml.safe_dump(CLUSTER) + "#" * (5 << 20)}, {FILE: cluster(hosts=HOSTS[:1])}),
     "former file broken and deleted": ({"b.yaml": "kind: SealCluster\n\tspec:"}, {"b.yaml": None}),
 }
@@ -93,6 +104,8 @@ UNRELATED = {
     "another cluster": (listing(), listing("b.yaml") | {"prod/b.yaml": cluster("b", 2)}),
     "spelling": (listing(), {LIST: None, "prod/Kustomization": "# all\nkind: Kustomization\nresources:\n- ./a.yaml\npatches: []"}),
     "images and generators": (listing(), listing(images=[{"name": "web"}], configMapGenerator=[{"name": "c"}])),
+    "a generator that feeds nothing": (listing(**REPLACING), listing(**generating("web"), **REPLACING)),
+    "values with the name of a new cluster": ({"values/b.yaml": {"replicas": 1}}, {"prod/b.yaml": cluster("b", 2)}),
     "patch of another kind": (listing(), patching(kind="(Deployment|StatefulSet)") | ONE_LESS),
     "merge patch of another kind": (listing(), listing(patchesStrategicMerge=["p.yaml", yaml.safe_dump(WEB) * 99]) | {"prod/p.yaml": WEB}),
     "another kustomization": (listing(), {"apps/Kustomization": {"namePrefix": "x", "resources": ["https://git.example/web"]}}),
@@ -183,3 +196,17 @@ def test_a_large_file_is_searched_to_its_end_in_little_memory(cli, end, code):
 def test_a_former_kustomization_that_is_unreadable_is_named_as_the_cause(check):
     [error] = check({LIST: "```\nresources: [a.yaml]\n```"}, listing())[1]["errors"]
     assert "not readable as YAML" in error["message"]
+
+
+@pytest.mark.parametrize("text", ["fatal: invalid object name 'main'.\n", "404: Not Found"])
+def test_an_error_text_is_no_former_revision(cli, text):
+    write(FILE, CLUSTER)
+    write("old", text)
+    assert cli("validate", "-f", "prod", "--previous", "old").code == 2
+
+
+def test_json_tells_that_an_empty_former_folder_left_nothing_to_compare(check):
+    Path("old").mkdir()
+    code, report = check({FILE: None}, {FILE: CLUSTER})
+    assert (code, report["previousClusters"]) == (0, [])
+    assert check({}, {})[1]["previousClusters"] == ["a"]

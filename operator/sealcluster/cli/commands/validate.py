@@ -69,12 +69,12 @@ def validate(
         "ImpossibleRemoval": False,
     }
     changes, unchecked = [], [str(path) for path, _, _ in repository.unrendered]
-    if previous:
-        former = Repository(previous, follow=True)
+    former = Repository(previous, follow=True) if previous else None
+    if former is not None:
         unknown = list(_unknown_changes(repository, former, is_allowed=allow_unknown))
         changes = [*_compare(repository, former, is_allowed, is_read_whole=is_read_whole), *unknown]
         unchecked += [*(str(path) for path, _, _ in former.unrendered), *(change["file"] for change in unknown)]
-    _report(repository, changes, list(dict.fromkeys(unchecked)), output.format)
+    _report(repository, former, changes, list(dict.fromkeys(unchecked)), output.format)
     if repository.errors:
         raise typer.Exit(repository.errors[0].code)
 
@@ -125,7 +125,7 @@ def _unknown_changes(repository: Repository, former: Repository, *, is_allowed: 
         yield {"cluster": name, "file": file, "type": "UnknownEffect", "field": "", "message": message, "refused": not is_allowed}
 
 
-def _report(repository: Repository, changes: list[dict[str, Any]], unchecked: list[str], output: Format) -> None:
+def _report(repository: Repository, former: Repository | None, changes: list[dict[str, Any]], unchecked: list[str], output: Format) -> None:
     """Prints the valid clusters and the changes, then the errors."""
     clusters = []
     for name, (path, _, cluster) in repository.entries.items():
@@ -138,7 +138,8 @@ def _report(repository: Repository, changes: list[dict[str, Any]], unchecked: li
             typer.echo(f"{cluster.name if repository.is_one_manifest else name} is valid: {hosts} host{'s' if hosts != 1 else ''}")
     if output is not Format.TEXT:
         errors = [error._asdict() for error in dict.fromkeys(repository.errors)]
-        emit({"valid": not errors, "clusters": clusters, "changes": changes, "unchecked": unchecked, "errors": errors}, output)
+        compared = {} if former is None else {"previousClusters": list(former.entries)}
+        emit({"valid": not errors, "clusters": clusters, **compared, "changes": changes, "unchecked": unchecked, "errors": errors}, output)
     elif listed := [change for change in changes if change["type"] in ("HostLeaves", "VersionStep", "ClusterVanishes")]:
         typer.echo("\n".join(f"{change['cluster']}: {change['message']}" for change in listed))
     repository.print_errors()

@@ -17,7 +17,8 @@ from sealcluster.cli.input.text_files import contains, digest, is_file
 from sealcluster.core.objects import field_at
 
 _HARMLESS_IN_KUSTOMIZATION = {"apiVersion", "kind", "metadata", "images", "replicas", "sortOptions", "buildMetadata"}
-_GENERATORS = {"configMapGenerator", "secretGenerator", "generatorOptions"}
+_GENERATED_KINDS = {"configMapGenerator": "ConfigMap", "secretGenerator": "Secret"}
+_GENERATORS = {*_GENERATED_KINDS, "generatorOptions"}
 _NAMING_NO_FILE = {"namespace", "namePrefix", "nameSuffix", "labels", "commonLabels", "commonAnnotations"}
 _HARMLESS_IN_SYNC = {"interval", "retryInterval", "timeout", "wait", "dependsOn", "healthChecks", "healthCheckExprs", "images", "info"}
 _PATCHES = ("patches", "patchesStrategicMerge", "patchesJson6902")
@@ -157,7 +158,18 @@ class Delivery:
         lists = [found for key in ("source", "sourceRef", "substituteFrom", "objref") for found in values_of(value, key)]
         wanted = [(field_at(each, "kind"), field_at(each, "name")) for found in lists for each in _as_list(found)]
         objects = [each for kind, name in wanted if kind for _, each in self.named_objects(kind, name)]
-        return [_without(each["spec"], _HARMLESS_IN_SYNC) if isinstance(each.get("spec"), dict) else each for each in objects]
+        contents = [_without(each["spec"], _HARMLESS_IN_SYNC) if isinstance(each.get("spec"), dict) else each for each in objects]
+        return [*contents, *(each for kind, name in wanted for each in self._generated(kind, name))]
+
+    def _generated(self, kind: str | None, name: str | None) -> Iterator[Any]:
+        """Yields the generators that may make this object, with their options and files. A selector may omit the kind or the name."""
+        if not (kind or name):
+            return
+        keys = [key for key, generated in _GENERATED_KINDS.items() if kind in (None, generated)]
+        for path, document in self.objects:
+            for generator in (each for key in keys for each in _as_list(document.get(key))):
+                if not name or str(field_at(generator, "name")) in str(name):  # the name may have got a prefix or a suffix
+                    yield [generator, document.get("generatorOptions"), _digests_of_inputs(generator, path.parent)]
 
     def named_objects(self, kind: str, name: str) -> list[tuple[Path, dict[str, Any]]]:
         """Returns the objects of this kind and name, each with its file."""
@@ -175,6 +187,12 @@ def nested(value: Any) -> Iterator[Any]:
 def values_of(value: Any, key: str) -> list[Any]:
     """Returns the values of this key at any depth, except for empty ones."""
     return [each[key] for each in nested(value) if isinstance(each, dict) and each.get(key)]
+
+
+def _digests_of_inputs(generator: Any, folder: Path) -> list[str]:
+    """Returns the digests of the files that a generator reads. Each is given as PATH or KEY=PATH."""
+    names = (str(each).split("=", 1)[-1] for key in ("files", "envs", "env") for each in _as_list(field_at(generator, key)))
+    return [digest(folder / name) for name in names if is_file(folder / name)]
 
 
 def _is_sync(document: Any) -> bool:

@@ -35,8 +35,8 @@ class UnknownEffect(NamedTuple):
 
 def unknown_effects(former: Repository, present: Repository) -> Iterator[UnknownEffect]:
     """Yields each difference that a comparison of the SealClusters in two revisions would miss."""
-    yield from _unread(former, present)
     old, new = (Delivery(each, (former.root, present.root)) for each in (former, present))
+    yield from _unread(old, new)
     old_sources, new_sources = _other_sources(old), _other_sources(new)
     for key, (path, _) in (old_sources | new_sources).items():
         if old_sources.get(key, (path, None))[1] != new_sources.get(key, (path, None))[1]:
@@ -52,17 +52,27 @@ def unknown_effects(former: Repository, present: Repository) -> Iterator[Unknown
             yield UnknownEffect(display_name(path), name, f"the effect on this cluster is unknown: {what}", remedy)
 
 
-def _unread(former: Repository, present: Repository) -> Iterator[UnknownEffect]:
+def _unread(old: Delivery, new: Delivery) -> Iterator[UnknownEffect]:
+    former, present = old.repository, new.repository
     remedy = "pass the last valid revision to --previous"
     for error in dict.fromkeys(former.errors):
         cause = ": ".join(filter(None, (error.field, error.message)))
         yield UnknownEffect(error.file, error.cluster, f"not compared, because --previous is invalid: {cause}", remedy)
     with_new_cluster = {entry.path.name for name, entry in present.entries.items() if name not in former.entries}
-    for path, documents in former.documents.items():
+    other_data = {new.place(path) for path in _without_objects(present)}
+    for path in _without_objects(former):
         may_have_had_it = bool(with_new_cluster) if path in former.named else path.name in with_new_cluster
-        if may_have_had_it and not documents:
+        if may_have_had_it and old.place(path) not in other_data:
             file = display_name(path)
-            yield UnknownEffect(file, "", f"not compared, because {file} is empty, as after a command that has failed", remedy)
+            what = "is empty" if former.documents.get(path) == [] else "is encrypted or has no manifest"
+            yield UnknownEffect(file, "", f"not compared, because {file} {what}, as after a command that has failed", remedy)
+
+
+def _without_objects(repository: Repository) -> list[Path]:
+    """Returns the files in which no Kubernetes object was found, except for those that are reported anyway."""
+    reported = {error.file for error in repository.errors} | {display_name(path) for path, _, _ in repository.unrendered}
+    parsed = [path for path, documents in repository.documents.items() if not any(field_at(each, "kind") for each in documents)]
+    return [path for path in (*parsed, *sorted(repository.unparsed)) if display_name(path) not in reported]
 
 
 def _other_sources(delivery: Delivery) -> dict[str, tuple[Path, Any]]:
