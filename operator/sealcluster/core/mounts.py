@@ -10,6 +10,8 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.paths import IGNORED_MOUNTS
 from sealcluster.core.symptoms import Part, Symptom
 
+_OUR_DIRECTORY = "/var/lib/sealcluster"
+
 
 def missing_mounts(host: HostView) -> tuple[str, ...]:
     """Return the mount points that held data of this host and are not mounted as before. There are none unless its machine answers."""
@@ -18,6 +20,11 @@ def missing_mounts(host: HostView) -> tuple[str, ...]:
         return ()
     changed = (point for point, source in entry.mounts.items() if facts.mounts.mounted.get(point) != source)
     return tuple(sorted(point for point in changed if _is_needed(facts.mounts, point)))
+
+
+def holds_our_directory(point: str) -> bool:
+    """Return True if the owner file and the journal are at or below this mount point."""
+    return f"{_OUR_DIRECTORY}/".startswith(f"{point}/")
 
 
 def mounts_to_record(host: HostView) -> Mapping[str, str]:

@@ -314,6 +314,8 @@ class ObservedCluster:
         """True if the host is part of the cluster, by its own journal."""
         if host.facts is None:
             return host.name in self.cluster.nodes
+        if self._renamed(host):  # the journal tells of its former name and role
+            return False
         if self.state.init.initialized and self.state.init.host == host.name and host.done(INIT_JOB):
             return True
         return host.done(JOIN_JOB)

@@ -45,6 +45,7 @@ _ONLY_IF_SET = frozenset(
         "mounts",
         "outages",
         "power_request",
+        "rejoining",
         "removal_requested",
         "removed_machines",
         "repair_request",
@@ -100,6 +101,13 @@ class InventoryEntry(Record):
     """True while the host runs what another tool has installed."""
     mounts: Mapping[str, str] = field(default_factory=dict)
     """The mounts that hold its data, as in `MountFacts.mounted`."""
+    rejoining: bool = False
+    """True while it leaves only to join again. A removal that a release before 0.3.0 began has neither this nor `removal_requested`."""
+
+    @property
+    def is_being_removed(self) -> bool:
+        """True once it is too late to decline its removal. Nobody has agreed to anything by a rejoin."""
+        return self.leaving and not self.rejoining
 
     @property
     def drained_for_update(self) -> bool:

@@ -81,7 +81,8 @@ async def _update_entry(context: Context, view: ClusterView, host: HostView) -> 
 async def _claim(context: Context, view: ClusterView, host: HostView) -> None:
     """Write the inventory entry by compare-and-swap, then the owner file."""
     is_back = _is_back_after_loss(view, host)
-    entry = replace(new_entry(view, host), leaving=is_back, removal_requested=is_back and _was_released(view, host))
+    was_removed = is_back and _was_released(view, host)
+    entry = replace(new_entry(view, host), leaving=is_back, removal_requested=was_removed, rejoining=is_back and not was_removed)
     if view.state.inventory.get(host.name) != entry:
         await context.executor.update_state(lambda state: with_entry(view, state, entry))
     cluster_id = view.state.cluster_id

@@ -45,6 +45,7 @@ from sealcluster.rules.host_removal import (
     leftovers_problem,
     lost_host_problem,
     member_of,
+    missing_disk_problem,
     ours,
     out_of_reach,
     ownership,
@@ -58,6 +59,7 @@ from sealcluster.rules.lost_claims import with_lost_claims, without_settled_clai
 from sealcluster.rules.missing_nodes import (
     hosts_with_deleted_node,
     missing_for_rejoin,
+    pending_update_problem,
     settled_rejoins,
     several_missing_problem,
     unexplained,
@@ -216,7 +218,7 @@ class RemoveHosts(Phase):
         if view.updates.outdated_control_plane:  # joins wait for its update, and that waits for every host that lacks its Node
             workers_ahead = [name for name in workers_ahead if view.hosts[name].leaving]
         for host in hosts:
-            if problem := self._cannot_rejoin(view, host):
+            if problem := self._cannot_rejoin(view, host) or pending_update_problem(view, host, self.name):
                 problems.append(problem)
                 continue
             text = f"the Node of {host.name} was deleted; the host leaves the cluster and joins it again"
@@ -277,11 +279,9 @@ class RemoveHosts(Phase):
     def _next_step(self, view: ClusterView, host: HostView, *, is_lost: bool) -> Step | Problem:
         """Return the next step of the host's removal, or the problem that prevents it."""
         assert host.entry is not None
-        refusal = None if is_lost else reason_to_stay(view, host)
-        if refusal:
-            remedy = "put its entry in spec.hosts back as it was"
-            message = f"{host.name} is not reset: {refusal}"
-            return Problem(Reason.ADOPTION_REFUSED, message, host.name, self.name, remedy)
+        problem = None if is_lost else self._cannot_leave(view, host)
+        if problem is not None:
+            return problem
         wait = self._wait_until_observable(view, host)
         member = member_of(view, host) if view.initialized else None
         if wait is not None or member is UNKNOWN:
@@ -304,6 +304,13 @@ class RemoveHosts(Phase):
             return self._next_step_of_lost_host(view, host, has_member=has_member)
         return self._next_step_of_cleaned_host(view, host, has_member=has_member)
 
+    def _cannot_leave(self, view: ClusterView, host: HostView) -> Problem | None:
+        """Return the problem of a host that an adopted cluster needs, or that lacks the disk with our directory. Else None."""
+        if refusal := reason_to_stay(view, host):
+            remedy = "put its entry in spec.hosts back as it was"
+            return Problem(Reason.ADOPTION_REFUSED, f"{host.name} is not reset: {refusal}", host.name, self.name, remedy)
+        return missing_disk_problem(host, self.name)
+
     def _next_step_of_rejoin(self, view: ClusterView, host: HostView, *, has_member: bool) -> Step | Problem:
         """Return the next step for a host that nobody has asked to remove. `_action` puts `UNDO_JOIN` in the place of its cleaning."""
         if view.joined(host):
@@ -315,7 +322,7 @@ class RemoveHosts(Phase):
     def _next_step_of_cleaned_host(self, view: ClusterView, host: HostView, *, has_member: bool) -> Step | Problem:
         """Return the next step for a host that answers and no longer has our owner file."""
         if has_member:
-            return self._remove_member(view)
+            return self._remove_member(view, host)
         if view.node(host) is not None:
             return Step(DELETE_NODE)
         problem = leftovers_problem(view, host, self.name)
@@ -334,7 +341,7 @@ class RemoveHosts(Phase):
         if node is not None and all(key != OUT_OF_SERVICE for key, _, _ in node.taints):
             return Step(FREE)
         if has_member:
-            return self._remove_member(view)
+            return self._remove_member(view, host)
         kind = UNCLAIM if node is None else DELETE_NODE
         if volumes_of(view, host) is UNKNOWN:
             return Step(kind, waits.for_time("a check of its volumes"))
@@ -346,7 +353,7 @@ class RemoveHosts(Phase):
         problem = data_in_the_way(view, host, self.name)
         if problem is UNKNOWN:
             return _waiting_step(host, waits.for_time("a check of its PersistentVolumes"))
-        if problem is None and not host.entry.leaving:
+        if problem is None and not host.entry.is_being_removed:
             return missing_acknowledgement(view, host, self.name)
         return problem
 
@@ -361,7 +368,7 @@ class RemoveHosts(Phase):
         guard = None if drain_has_begun else replacement_guard(view, host)
         if guard is not None:
             return _waiting_step(host, guard.wait, waiting_on=guard.host)
-        if not host.entry.leaving:
+        if _has_yet_to_begin(host):
             return Step(BEGIN)
         node = view.node(host)
         if node is not None and not node.unschedulable:
@@ -379,7 +386,7 @@ class RemoveHosts(Phase):
         if job and view.initialized:
             return Step(CLEAN, waits.for_time(f"its job {job} to end"))
         if has_member:
-            return self._remove_member(view)
+            return self._remove_member(view, host)
         return Step(CLEAN)
 
     @staticmethod
@@ -398,10 +405,13 @@ class RemoveHosts(Phase):
         return None
 
     @staticmethod
-    def _remove_member(view: ClusterView) -> Step:
-        """Return the step that removes an etcd member. It runs on a healthy control-plane host."""
-        assert view.leader is not None
-        return Step(REMOVE_MEMBER, on=view.leader.name)
+    def _remove_member(view: ClusterView, host: HostView) -> Step:
+        """Return the step that removes the host's etcd member. It runs on another host, because a removed member no longer answers."""
+        for other in (*view.serving_control_plane, *view.joined_control_plane):
+            is_healthy = other.facts is not None and other.name in view.cluster.ready_control_plane
+            if is_healthy and other.name != host.name and not other.set_aside:
+                return Step(REMOVE_MEMBER, on=other.name)
+        return Step(REMOVE_MEMBER, waits.for_health("the API server of another control-plane host"))
 
     @staticmethod
     def _wait_until_observable(view: ClusterView, host: HostView) -> Wait | None:
@@ -477,10 +487,15 @@ class RemoveHosts(Phase):
         return names - {""}
 
 
+def _has_yet_to_begin(host: HostView) -> bool:
+    """Return True if the record does not say yet that this host leaves. A rejoin does not count for one that was dropped meanwhile."""
+    assert host.entry is not None
+    return not (host.entry.is_being_removed if host.departs else host.entry.leaving)
+
+
 def _waiting_step(host: HostView, wait: Wait, *, waiting_on: str = "") -> Step:
     """Return the step that the plan shows while a removal is held up: its begin or, after that, the cleaning."""
-    assert host.entry is not None
-    return Step(CLEAN if host.entry.leaving else BEGIN, wait, waiting_on)
+    return Step(BEGIN if _has_yet_to_begin(host) else CLEAN, wait, waiting_on)
 
 
 async def _run_step_of_rejoin(context: Context, view: ClusterView, host: HostView, kind: ActionType) -> None:
@@ -488,11 +503,13 @@ async def _run_step_of_rejoin(context: Context, view: ClusterView, host: HostVie
     if kind is REJOIN:
         await check_cluster_takes_joins(context, host)
         await compare_other_members(context, view, host)
-        await context.executor.update_state(lambda state: state.with_changed_host(host.name, leaving=True))
+        await context.executor.update_state(lambda state: state.with_changed_host(host.name, leaving=True, rejoining=True))
     elif kind is UNDO_JOIN:
         await undo_join(context, view, host)
     else:
-        await context.executor.update_state(lambda state: state.with_changed_host(host.name, leaving=False, drained="", moved_from=""))
+        await context.executor.update_state(
+            lambda state: state.with_changed_host(host.name, leaving=False, rejoining=False, drained="", moved_from="")
+        )
 
 
 async def _prepare_member_removal(context: Context, view: ClusterView, host: HostView) -> None:
@@ -506,4 +523,4 @@ async def _prepare_member_removal(context: Context, view: ClusterView, host: Hos
 def _with_removal_begun(view: ClusterView, state: StateRecord, name: str) -> StateRecord:
     """Return the state record in which the host is marked as leaving, and the acknowledgement of its data is served."""
     state = with_acknowledgement_served(view, state, name)
-    return state.with_changed_host(name, leaving=True, removal_requested=True)
+    return state.with_changed_host(name, leaving=True, removal_requested=True, rejoining=False)

@@ -13,7 +13,16 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.clean import clean
 from sealcluster.rules import authorisations, waits
 from sealcluster.rules.adoption.conversion import reset_refused_problem, undo_refused_problem
-from sealcluster.rules.host_removal import CLEAN_JOB, acknowledged_lost, leftovers_problem, lost_host_problem, ours, out_of_reach, ownership
+from sealcluster.rules.host_removal import (
+    CLEAN_JOB,
+    acknowledged_lost,
+    leftovers_problem,
+    lost_host_problem,
+    missing_disk_problem,
+    ours,
+    out_of_reach,
+    ownership,
+)
 from sealcluster.rules.local_volumes import data_in_the_way
 from sealcluster.rules.names import running_job
 from sealcluster.rules.power.outages import is_coming_on
@@ -69,7 +78,7 @@ class Teardown(Phase):
             return None if is_coming_on(view, host) else lost_host_problem(view, host, self.name)
         match ownership(view, host):
             case Answer.UNKNOWN:
-                return None
+                return missing_disk_problem(host, self.name)
             case Answer.YES:
                 return self._plan_cleaning(view, host, workers_left)
             case Answer.NO:

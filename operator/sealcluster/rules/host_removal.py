@@ -10,6 +10,7 @@ from sealcluster.core.activities import Activity
 from sealcluster.core.facts import ObservedMember
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
+from sealcluster.core.mounts import holds_our_directory, missing_mounts, mount_symptom
 from sealcluster.core.permits import CLUSTER_WORK
 from sealcluster.core.plan import ActionType, Problem, Stops
 from sealcluster.core.quorum import etcd_state
@@ -148,9 +149,22 @@ def only_undoes_adoption(view: ClusterView) -> bool:
 
 def ownership(view: ClusterView, host: HostView) -> Answer:
     """Tell whether the machine that was installed is at the host's address, and its owner file names this cluster."""
-    if host.facts is None:
+    if host.facts is None or _lacks_our_disk(host):
         return UNKNOWN
     return Answer.of(view.owns(host) and not replaced(host))
+
+
+def _lacks_our_disk(host: HostView) -> bool:
+    """Return True if the host shows no owner file, and the disk that had it is not mounted."""
+    return not host.claimed and any(holds_our_directory(point) for point in missing_mounts(host))
+
+
+def missing_disk_problem(host: HostView, phase: str) -> Problem | None:
+    """Return the problem of a host that only looks cleaned because our directory is not mounted, or None."""
+    symptom = mount_symptom(host)
+    if symptom is None or not _lacks_our_disk(host):
+        return None
+    return Problem(Reason.HOST_NOT_CLEAN, f"{host.name} cannot be cleaned: {symptom.text}", host.name, phase, symptom.remedy)
 
 
 def ours(view: ClusterView, host: HostView) -> bool:

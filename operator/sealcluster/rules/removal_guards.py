@@ -49,7 +49,6 @@ def replacement_guard(view: ClusterView, host: HostView) -> Guard | None:
             continue
         if _is_renamed_later(view, other, host):
             continue
-        # Until a renamed machine is claimed again, its journal shows the join under its former name.
         if other.leaving or other.entry is None or not view.joined(other):
             return Guard(waits.join(other), other.name)
     return None

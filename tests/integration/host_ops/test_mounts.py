@@ -81,3 +81,10 @@ async def test_preflight_finds_nothing_on_an_empty_disk_for_etcd(m1, mount):
     m1.file("/var/lib/etcd/lost+found").mkdir()
     facts = await m1.port_.facts(FactsQuery(preflight=True))
     assert (facts.occupied, facts.leftovers) == ((), ())
+
+
+async def test_etcds_disk_is_needed_while_a_rejoin_has_set_its_manifest_aside(m1, mount):
+    mount(m1.file("/var/lib/etcd"), *DISK)
+    m1.file("/etc/kubernetes/manifests/etcd.yaml").unlink()
+    write(m1, "/var/lib/sealcluster/before-rejoin.1/etc/kubernetes/manifests/etcd.yaml", MANIFEST)
+    assert mounts_to_record(await observed(m1)) == {"/var/lib/etcd": "/"}

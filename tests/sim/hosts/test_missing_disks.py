@@ -7,12 +7,15 @@ import pytest
 
 from sealcluster.api import REPAIR_ANNOTATION, RESTORE_ANNOTATION
 from sealcluster.api.conditions import ConditionType as C
+from sealcluster.core.facts import Disk
 from sealcluster.core.paths import IGNORED_MOUNTS
 from sealcluster.rules.etcd.safeguards import safeguards_job
+from sim.etcd.common import annotate, command_in
 from sim.simulate import cluster, simulate
 from simulator import scenarios
 from simulator.model import data_disks
 from simulator.model.data_disks import ETCD, KUBELET, OURS, RUNTIME
+from simulator.simulation import released
 
 SMALL = cluster("m1", "w1", "w2", hostRepair={"rebuild": True})
 LARGE = cluster("m1", "m2", "m3", "w1", hostRepair={"rebuild": True})
@@ -118,3 +121,70 @@ def test_a_host_without_its_disk_can_be_removed():
         assert sim.inventory() == ["m1", "w1"]
 
     simulate(SMALL, scenario)
+
+
+@pytest.mark.parametrize(
+    ("before", "name", "after"),
+    [(SMALL, "w1", cluster("m1", "w2")), (cluster("m1", "m2", "m3"), "m2", cluster("m1", "m3", "m4"))],
+    ids=["worker", "member"],
+)
+def test_a_dropped_host_without_our_disk_does_not_count_as_cleaned(before, name, after):
+    async def scenario(sim):
+        await sim.settled()
+        voters = set(sim.voters())
+        await lose_disk(sim, name, OURS)
+        sim.submit(after)
+        await asyncio.sleep(200)
+        assert name in sim.nodes() and voters <= set(sim.voters())
+        assert f"not mounted at {OURS}" in sim.last.conditions[C.STALLED].message
+        data_disks.mount_and_reboot(sim.model, sim.machine(name), OURS)
+        await sim.settled(600)
+        assert "clean" in sim.work()[name]
+
+    simulate(before, scenario)
+
+
+def test_a_deletion_waits_for_a_host_without_our_disk():
+    async def scenario(sim):
+        await sim.settled()
+        await lose_disk(sim, "w1", OURS)
+        sim.submit(SMALL, deleting=True)
+        await sim.until(lambda report: any("w1 cannot be cleaned" in problem.message for problem in report.problems), 120)
+        data_disks.mount_and_reboot(sim.model, sim.machine("w1"), OURS)
+        await sim.until(released, 600)
+        assert sim.machine("w1").owner is None
+
+    simulate(SMALL, scenario)
+
+
+def test_the_repair_that_several_missing_nodes_offer_is_for_a_host_with_its_disks():
+    async def scenario(sim):
+        await sim.settled()
+        await lose_disk(sim, "w1", KUBELET)
+        del sim.kube.nodes["w1"], sim.kube.nodes["w2"]
+        await asyncio.sleep(120)
+        (problem,) = (problem for problem in sim.last.problems if "Nodes are missing" in problem.message)
+        annotate(sim, command_in(problem.remedy))
+        await sim.until(lambda _: "w2" in sim.kube.nodes, 400)
+
+    simulate(SMALL, scenario)
+
+
+def test_a_rejoin_waits_for_room_for_etcds_data_and_then_for_its_disk():
+    async def scenario(sim):
+        await sim.settled()
+        await give_disk(sim, "m2", ETCD)
+        machine = sim.machine("m2")
+        machine.hardware.disks["/var/lib"] = Disk(1000, 400)
+        del sim.kube.nodes["m2"]
+        await asyncio.sleep(260)
+        assert "for a copy of etcd's data" in sim.why() and not sim.last.view.leaving
+        machine.hardware.disks["/var/lib"] = Disk(100_000, 80_000)
+        await sim.until(lambda report: not report.view.joined(report.view.hosts["m2"]), 300)
+        data_disks.boot_without(sim.model, machine, ETCD)
+        await asyncio.sleep(120)
+        assert "m2" not in sim.voters() and f"not mounted at {ETCD}" in sim.why()
+        data_disks.mount_and_reboot(sim.model, machine, ETCD)
+        await sim.settled(600)
+
+    simulate(LARGE, scenario)

@@ -11,9 +11,10 @@ from sealcluster.phases.remove_hosts import NODE_MISSING_FOR
 from sealcluster.status.builder import status_of
 from sim.etcd.common import annotate, command_in, restore, snapshot, stalled
 from sim.simulate import PATIENCE, cluster, job_runs, simulate
-from simulator import scenarios
+from simulator import add_ons, scenarios, specs
 from simulator.etcd_damage import diverge
 from simulator.model.machine import BEFORE_REJOIN, ETCD_DATA
+from simulator.model.volumes import add_local_volume
 
 
 def delete_nodes(sim, *names):
@@ -257,6 +258,55 @@ def test_hosts_that_a_restored_snapshot_lacks_need_no_second_request():
         assert sim.nodes() == ["m1", "m2", "w1", "w2"]
 
     simulate(cluster("m1"), scenario)
+
+
+@pytest.mark.parametrize("has_rejoin_begun", [False, True])
+def test_a_dropped_host_needs_the_acknowledgement_of_its_data(has_rejoin_begun):
+    async def scenario(sim):
+        await sim.settled()
+        add_local_volume(add_ons.api(sim), "w1", "data")
+        delete_nodes(sim, "w1")
+        await (job_runs(sim, "w1", "undo-join") if has_rejoin_begun else asyncio.sleep(60))
+        sim.submit(cluster("m1", "w2"))
+        await asyncio.sleep(100)
+        assert "clean" not in sim.work().get("w1", ())
+        annotate(sim, command_in(await stalled(sim, "only it has the data")))
+        await sim.settled(300)
+        assert "clean" in sim.work()["w1"]
+
+    simulate(cluster("m1", "w1", "w2"), scenario)
+
+
+@pytest.mark.parametrize("gone", ["m2 m3", "m1 m2 m3 w1"])
+def test_no_host_leaves_for_a_join_that_a_pending_upgrade_would_block(gone):
+    spec = cluster("m1", "m2", "m3", "w1")
+
+    async def scenario(sim):
+        await sim.settled()
+        delete_nodes(sim, *gone.split())
+        sim.submit(specs.upgraded(spec), annotations=command_in(await stalled(sim, "Nodes are missing")))
+        await asyncio.sleep(NODE_MISSING_FOR + 30)
+        assert "put spec.images back" in sim.last.conditions["Stalled"].message, sim.why()
+        assert not any("undo-join" in steps for steps in sim.work().values())
+        await sim.apply(spec, 600)
+        assert sim.nodes() == ["m1", "m2", "m3", "w1"]
+
+    simulate(spec, scenario)
+
+
+def test_two_of_three_members_join_again_once_the_first_is_upgraded():
+    spec = cluster("m1", "m2", "m3")
+
+    async def scenario(sim):
+        await sim.settled()
+        sim.submit(specs.upgraded(spec))
+        await job_runs(sim, "m1", "kubeadm-upgrade")
+        delete_nodes(sim, "m2", "m3")
+        annotate(sim, command_in(await stalled(sim, "Nodes are missing")))
+        await sim.settled(900)
+        assert len({node.version for node in sim.kube.nodes.values()}) == 1
+
+    simulate(spec, scenario)
 
 
 @pytest.mark.thorough

@@ -91,3 +91,25 @@ def test_renamed_hosts_come_back_and_members_of_etcd_leave_one_at_a_time(before,
         assert max(steps.count("clean") for steps in sim.work().values()) == 1
 
     simulate(named(before), scenario)
+
+
+@pytest.mark.parametrize(("before", "after"), [("m1 m2 m3", "m1=a m2=b m3=c"), ("m1 m2", "m1=a")])
+def test_no_member_removes_itself(before, after):
+    async def scenario(sim):
+        await sim.settled()
+        removals = set()
+        sim.each.append(lambda r: removals.update((a.host, a.subject) for a in r.running.values() if a.type.name == "remove-member"))
+        await sim.apply(named(after), 1200)
+        assert removals and all(host != subject for host, subject in removals)
+
+    simulate(named(before), scenario)
+
+
+@pytest.mark.parametrize("first", [[], rows("m1"), [specs.host("a", 1, "worker")]], ids=["replaces m1", "beside m1", "swaps with m1"])
+def test_a_renamed_worker_becomes_a_member(first):
+    async def scenario(sim):
+        await sim.settled()
+        await sim.apply(specs.spec(hosts=[*first, specs.host("b", 21, "control-plane"), *rows("w2")]), 600)
+        assert "b" in sim.voters() and sim.kube.nodes["w2"].ready
+
+    simulate(cluster("m1", "w1", "w2"), scenario)

@@ -75,6 +75,7 @@ def observe(machine: Machine, registry: str) -> MountFacts:
     if not registry:
         return MountFacts()
     has_etcd = "etcd.yaml" in machine.manifest_copies or machine.files.exists("/etc/kubernetes/manifests/etcd.yaml")
+    has_etcd = has_etcd or any(path.endswith("/etc/kubernetes/manifests/etcd.yaml") for path in machine.files.below(OURS))
     directories = (registry, f"{OURS}/snapshots", KUBELET, RUNTIME, *([ETCD] if has_etcd else []))
     mounted = {}
     for point, absent in machine.mounts.items():

@@ -1,9 +1,13 @@
 """A command's question approves a removal, and no command carries out an edit that the operator has not accepted."""
 
+from types import SimpleNamespace
+
 import pytest
 import yaml
 
+from sealcluster.cli.input import removals
 from sealcluster.core.paths import OPERATOR_NAMESPACE
+from sealcluster.core.state import StateRecord
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.resources import SEALCLUSTERS
 
@@ -158,3 +162,34 @@ def test_the_operator_inside_retains_a_cluster_whose_reset_is_part_of_a_waiting_
     assert cli("take-back").code == 0
     assert "keeps running" in cli("delete", "--yes").err
     assert sorted(own.nodes()) == ALL
+
+
+@pytest.fixture
+def rejoining(cli):
+    """The machine of a worker whose rejoin was interrupted after its first step."""
+    machines = cli.machines("a", "b")
+    assert cli.run(nodes="10.0.0.12").code == 0
+    (kube,) = cli.environment.model.control_planes.by_ca.values()
+    del kube.nodes["default-w1"]
+    file = cli.state / "default/state.json"
+    file.write_text(StateRecord.loads(file.read_text()).with_changed_host("default-w1", leaving=True, rejoining=True).dumps())
+    return machines["b"]
+
+
+def test_dropping_a_host_in_its_rejoin_asks_on_a_terminal(cli, rejoining, monkeypatch, tmp_path):
+    manifest = tmp_path / "smaller.yaml"
+    manifest.write_text(only_first_host(cli))
+    monkeypatch.setattr(removals, "sys", SimpleNamespace(stdin=SimpleNamespace(isatty=lambda: True)))
+    assert "not confirmed" in cli("apply", "-f", str(manifest), stdin="n\n").err
+    assert rejoining.owner is not None
+
+
+def test_yes_approves_dropping_a_host_in_its_rejoin(cli, rejoining):
+    assert cli("apply", "-f", "-", "--yes", stdin=only_first_host(cli, rollout={"removalApproval": "Always"})).code == 0
+    assert rejoining.owner is None
+
+
+def test_apply_does_not_say_that_a_rejoin_cleans(cli, rejoining):
+    done = cli("apply", "-f", "-", stdin=cli("status", "-o", "yaml").out)
+    assert done.code == 0
+    assert "and cleaned" not in done.err

@@ -42,11 +42,11 @@ def confirm_removals(
     for host in before.spec.hosts if before else ():
         if host.name not in specs and host.name not in inventory:
             print_message(f"{host.name} ({host.address}) will be removed from {cluster.name}; nothing was set up on it")
-    leaving = [entry for name, entry in inventory.items() if HostView(name, specs.get(name), entry).leaving]
+    leaving = [entry for name, entry in inventory.items() if entry.is_being_removed or HostView(name, specs.get(name), entry).departs]
     for entry in leaving:
         after = ", then joins again" if entry.name in specs else ""
         print_message(f"{entry.name} ({entry.address}) will be drained, removed from {cluster.name} and cleaned{after}")
-    if all(entry.leaving for entry in leaving):  # a removal that has begun cannot be declined
+    if all(entry.is_being_removed for entry in leaving):  # a removal that has begun cannot be declined
         return cluster
     if yes:
         return with_removal_approved(cluster, before, state)

@@ -10,8 +10,9 @@ describe_mounts() {
 		esac
 	done <"$R/etc/containerd/config.toml"
 	set -- "$R$1" "$S/snapshots" "$R/var/lib/kubelet" "$R$runtime_data"
-	# A restore or a person may have set the manifest aside.
-	for manifest in "$R/etc/kubernetes/manifests/etcd.yaml" "$S/restore/etcd.yaml" "$S/manifests/healthy/etcd.yaml" "$S/manifests/etcd.yaml"; do
+	# A restore, a rejoin or a person may have set the manifest aside.
+	for manifest in "$R/etc/kubernetes/manifests/etcd.yaml" "$S/restore/etcd.yaml" "$S/manifests/healthy/etcd.yaml" "$S/manifests/etcd.yaml" \
+		"$S"/before-rejoin.*/etc/kubernetes/manifests/etcd.yaml; do
 		[ -s "$manifest" ] || continue
 		previous=''
 		while read -r line; do
