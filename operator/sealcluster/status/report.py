@@ -267,7 +267,7 @@ def _working(
     transient = [p for p in problems if _passes(view, p, stuck)]
     if running:
         return Cause(_kind_of_work(view), after_cause(causes, _running_text(running, step, transient)))
-    if view.without_data:
+    if any(host.name in stuck for host in view.without_data):
         return None  # what fails meanwhile follows from that, and must not hide it
     if transient:
         return Cause(Reason.PROGRESSING_WITH_RETRY, after_cause(causes, transient[0].message + _attempts_text(view)))

@@ -16,6 +16,7 @@ from sealcluster.rules.etcd.data_identity import recorded_data
 from sealcluster.rules.etcd.restore import OWN_DATA, members
 from sealcluster.rules.etcd.restore_checks import remedy_for_damage
 from sealcluster.rules.names import ETCD_RESTORE
+from sealcluster.rules.treatment import may_interrupt
 
 
 def data_loss_problems(view: ClusterView) -> tuple[Problem, ...]:
@@ -41,7 +42,14 @@ def _problem(view: ClusterView, host: HostView, loss: DataLoss) -> Problem:
     remedy = f"{mount}; {otherwise} {second}"
     if isinstance(second, Offer):
         remedy = offer(remedy, second.annotations, mount)
-    return Problem(Reason.ETCD_CORRUPT, text, host.name, ETCD_RESTORE, remedy, cluster=True)
+    return Problem(Reason.ETCD_CORRUPT, text, host.name, ETCD_RESTORE, remedy, terminal=not _may_be_replaced(view, host), cluster=True)
+
+
+def _may_be_replaced(view: ClusterView, host: HostView) -> bool:
+    """Return True if the member's replacement is allowed. Its phase then tells if a person is needed after all."""
+    others_serve = view.cluster.reachable and etcd_state(view).redundant
+    is_left_alone = host.set_aside or bool(missing_mounts(host))
+    return others_serve and may_interrupt(view, host) and not is_left_alone
 
 
 def _remedy_without_disk(view: ClusterView, host: HostView, loss: DataLoss) -> str:
