@@ -5,6 +5,7 @@ import json
 import pytest
 
 from labkit.product import journal
+from sealab import faults
 
 pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(900)]
 
@@ -108,3 +109,12 @@ def test_a_worker_that_has_joined_again_is_removed_without_leftovers(here):
     here.told("the worker's release", lambda: not here.host(WORKER), 240)
     left = f"{OURS}/before-rejoin.* /etc/kubernetes-mounts /usr/bin/kubernetes-wait-for-mounts /var/lib/containerd/io.containerd.*"
     assert run(here, WORKER, f"ls -d {left}", check=False) == ""
+
+
+def test_a_member_is_replaced_although_its_kubelet_has_not_reached_the_api_since_the_boot(here):
+    run(here, "m1", "mv /var/lib/etcd/member /var/lost-member && echo /var/lib/etcd >/etc/kubernetes/ignored-mounts && sync")
+    faults.reboot(here.site.lab, here.site.lab.machines["m1"])
+    here.told("the remedy", lambda: "sealcluster.io/repair=m1" in here.condition("Stalled")["message"], 300)
+    here.kubectl("annotate", "sealcluster", "ha", "sealcluster.io/repair=m1")
+    here.ready(seconds=420)
+    assert sorted(member["name"] for member in here.cluster().etcd_members(here.site, "m1")) == CONTROL_PLANE

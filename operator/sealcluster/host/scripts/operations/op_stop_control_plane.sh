@@ -42,6 +42,8 @@ running() {
 }
 waited=0
 while [ -n "$(running)" ]; do
+	# A kubelet that has not reached the API since it started ignores removed manifests. It would start the old pods again, and never new ones.
+	if [ "$waited" = 60 ]; then systemctl try-restart kubelet.service; fi
 	# A kubelet that does not run does not end them.
 	if [ "$waited" -ge 60 ] && command -v crictl >/dev/null 2>&1; then running | xargs crictl stop >/dev/null 2>&1; fi
 	[ "$waited" -lt 120 ] || fail "$doing: its containers still run: $(running | tr '\n' ' ')"
