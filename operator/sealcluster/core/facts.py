@@ -461,10 +461,6 @@ class ClusterFacts:
     """Observation of the new cluster through its API. `reachable` is False if no API server answered."""
 
     reachable: bool = False
-    answered_by: str = ""
-    """The host whose API server has listed the Nodes; empty for the control plane's own address."""
-    data: DataMark | None = None
-    """Whose data that server has."""
     nodes: Mapping[str, NodeFacts] = field(default_factory=dict)
     ready_control_plane: frozenset[str] = frozenset()
     """Names of the hosts whose own API server answers /readyz."""
@@ -498,3 +494,7 @@ class ClusterFacts:
     add_ons: Mapping[str, AddOnFacts] = field(default_factory=dict)
     """By the name of the entry in `spec.images`."""
     error: str = ""
+    answered_by: str = ""
+    """The host whose API server has listed the Nodes; empty for the control plane's own address."""
+    data: DataMark | None = None
+    """Whose data that server has."""

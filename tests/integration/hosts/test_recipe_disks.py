@@ -1,13 +1,12 @@
 """The built-in Kubernetes image waits for disks, and spares other files on them. Its scripts run in namespaces of their own."""
 
-import os
 import subprocess
 
 import pytest
 
 from labkit.recipes import copy_recipe
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
+pytestmark = pytest.mark.privileged
 
 HOST = """
 mount -t tmpfs none /run
