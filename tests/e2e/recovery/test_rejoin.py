@@ -44,7 +44,7 @@ def await_rejoin(here, host):
 def assert_pod_works(here, host, name):
     cluster = here.cluster()
     container = cluster.get("deployment", "hello")["spec"]["template"]["spec"]["containers"][0]
-    spec = {"nodeName": host, "containers": [container], "tolerations": [{"operator": "Exists"}], "terminationGracePeriodSeconds": 1}
+    spec = {"nodeName": host, "containers": [container], "tolerations": [{"operator": "Exists"}]}
     cluster.kubectl("create", "-f", "-", stdin=json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}))
 
     def answers():

@@ -40,7 +40,7 @@ async def api(tmp_path):
     tls.load_cert_chain(certificate, key)
 
     async def answer(request):
-        response = web.Response(body=LARGE if request.path == "/large" else b"{}")
+        response = web.Response(body=LARGE if request.path == "/large" else b'{"metadata": {"resourceVersion": "1"}}')
         response.force_close()
         return response
 

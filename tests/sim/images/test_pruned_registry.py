@@ -259,7 +259,7 @@ def test_a_command_prunes_before_it_ends():
         assert sim.machine("m1").registry.served().unneeded
         await asyncio.sleep(DAY)
         (taken,) = sim.machine("m1").snapshots
-        by_timer = replace(taken, number=taken.number + 1, revision=taken.revision * 2, time=taken.time + DAY)
+        by_timer = replace(taken, number=taken.number + 1, revision=sim.kube.etcd.mark(sim.model.now()).revision, time=taken.time + DAY)
         sim.machine("m1").snapshots = (by_timer,)
         await command(sim)
         assert served(sim, OLD) == []

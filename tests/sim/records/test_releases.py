@@ -44,7 +44,10 @@ def test_nothing_is_planned_on_a_cluster_of_an_earlier_release(directory):
         return fresh.effects.names
 
     written = ["the take-over"]
-    if "images" not in json.loads((directory / "state.json").read_text()):
+    stored = json.loads((directory / "state.json").read_text())
+    if "data" not in stored:
+        written.append("the identity of etcd's data, which that release did not record")
+    if "images" not in stored:
         written.append("the digests of the images, which that release did not record")
     assert told(directory, scenario) == ["management: save state"] * len(written), f"{written}, and nothing else"
 

@@ -74,8 +74,9 @@ class DataMonitor:
             return
         self._of_members[name] = loss_in(mark, expected)
         if setback is None and mark.uid == expected.uid:
-            self._note_occasion(f"snapshots of {name}", facts.snapshots[:1])
             self._advance(name, mark.revision)
+        if facts.snapshots:  # the first one follows a join, which was an occasion already
+            self._note_occasion(f"snapshots of {name}", facts.snapshots[0])
 
     def saw_api(self, cluster: ClusterFacts, losses: Mapping[str, DataLoss], expected: DataRecord, *, is_proven: bool) -> None:
         """Note which API servers have shown a loss, and the answer of another one if it `is_proven` to be the cluster's."""
