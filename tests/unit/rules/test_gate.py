@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from sealcluster.core.activities import Activity
+from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.permits import CLUSTER_WORK, HOST_WORK, UPKEEP, Input, Permit
 from sealcluster.core.plan import Action, ActionType, Hold, PhasePlan, Problem, Stops
 from sealcluster.core.state import Cause, EncryptionRecord, Outage, RestoreRecord, RotationRecord, Step, Treatment
@@ -31,6 +32,7 @@ def with_host(view=None, *, spec=None, entry=None, **values):
 BUSY = {
     Activity.DELETION: lambda: replace(running_view(), deleting=True),
     Activity.RESTORE: lambda: with_state(restore=RestoreRecord("m1/1", running=True)),
+    Activity.DATA_LOSS: lambda: with_host(lost_data=DataLoss.OTHER_DATA),
     Activity.AFTER_RESTORE: lambda: with_state(restore=RestoreRecord("m1/1", pending=("secrets",))),
     Activity.REBUILD: lambda: with_state(rebuild="digest"),
     Activity.CA_ROTATION: lambda: with_state(rotation=RotationRecord("1", running=True)),
