@@ -62,7 +62,12 @@ done
 set_aside "$pki/etcd" "$pki/successors" "$R"/var/lib/kubelet/*_state
 for name in manifests restore requests requests.new restarting on-trial patches kubelet-former; do set_aside "$S/$name"; done
 
-# The new Node gets another pod CIDR.
+# The new Node gets another pod CIDR. With a configuration that names the former one, the first pod would give the bridge a wrong address before
+# the network's agent has written the new one.
+for file in "$R"/etc/cni/net.d/*.conf*; do
+	if grep -q -s '"subnet"' "$file"; then set_aside "$file"; fi
+done
+set_aside "$R/var/lib/cni/networks"
 clean_network
 rm -f "$R/run/flannel/subnet.env"
 
