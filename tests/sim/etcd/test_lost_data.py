@@ -2,17 +2,22 @@
 
 import asyncio
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
 from sealcluster.api import RESTORE_ANNOTATION
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.status import ConditionStatus
+from sealcluster.core.data_identity import DataLoss
+from sealcluster.core.errors import TransientError
 from sealcluster.core.state import DataRecord
+from sealcluster.engine.monitors.data_identity import DataMonitor
 from sim.etcd.common import MINUTE, annotate, command_in, has, restore, snapshot, stalled, write
 from sim.etcd.test_backups import backed_up, begin, in_store
 from sim.simulate import cluster, simulate
 from simulator.lost_data import save_disks, start_empty
+from simulator.model.workload import ModelWorkload
 from simulator.simulation import released
 
 SMALL = ("m1", "w1", "w2")
@@ -167,6 +172,38 @@ def test_a_cluster_of_an_earlier_release_does_not_learn_the_identity_of_an_empty
         assert sim.last.view.state.data.uid == sim.kube.etcd.uid
 
     simulate(guarded(*hosts), scenario)
+
+
+def test_an_answer_that_may_be_from_an_empty_etcd_does_not_count(monkeypatch):
+    async def times_out(_):
+        raise TransientError("reading kubeadm's configuration: no answer in time")
+
+    async def scenario(sim):
+        await sim.settled()
+        await stop_operator(sim, forget_identity=True)
+        sim.machine("m1").snapshots = ()
+        start_empty(sim.model, sim.machine("m1"))
+        monkeypatch.setattr(ModelWorkload, "kubeadm_version", times_out)
+        sim.work()
+        sim.start()
+        await asyncio.sleep(5 * MINUTE)
+        assert sim.work() == {}
+        assert "no answer in time" in sim.last.view.cluster.error
+
+    simulate(guarded(*SMALL), scenario)
+
+
+def test_facts_that_come_with_a_job_leave_the_verdict_on_a_member():
+    async def scenario(sim):
+        await sim.settled()
+        start_empty(sim.model, sim.machine("m1"))
+        await assert_named_and_left_alone(sim, 1)
+        monitor, facts = DataMonitor(SimpleNamespace(state=sim.last.view.state)), sim.last.view.hosts["m1"].facts
+        monitor.saw_host("m1", facts, monitor.expected())
+        monitor.saw_host("m1", facts, None)
+        assert monitor.loss_of_member("m1") is DataLoss.OTHER_DATA
+
+    simulate(guarded(*SMALL), scenario)
 
 
 def test_the_identity_is_not_learnt_while_a_node_is_missing():

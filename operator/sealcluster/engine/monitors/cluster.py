@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from sealcluster.core.data_identity import DataLoss
+from sealcluster.core.errors import SealError
 from sealcluster.core.facts import ClusterFacts, ServingRequest
 from sealcluster.core.ports import Workload
 from sealcluster.core.quorum import members_of_other_etcd
@@ -94,7 +95,10 @@ class ClusterProbes:
         while True:
             workload = known.workload(view, without=left_out.union(losses))
             facts = await workload.facts()
-            loss, is_proven = await self._judge(workload, facts, expected)
+            try:
+                loss, is_proven = await self._judge(workload, facts, expected)
+            except SealError as error:  # the answer may be from an empty etcd, so it does not count
+                return ClusterFacts(error=str(error))
             if loss is None:
                 known.data.saw_api(facts, losses, expected, is_proven=is_proven)
                 return facts
@@ -114,9 +118,7 @@ class ClusterProbes:
         has_every_node = nodes_match(self._known.view({}), facts)
         if facts.has_dns_deployment:
             return None, has_every_node
-        version = await attempt("reading kubeadm's configuration", workload.kubeadm_version())
-        if version is UNKNOWN:
-            return None, False
+        version = await workload.kubeadm_version()
         return (None, has_every_node) if version else (DataLoss.OTHER_DATA, False)
 
     async def _serving_requests(self, facts: ClusterFacts) -> tuple[ServingRequest, ...]:

@@ -58,7 +58,12 @@ class DataMonitor:
         return self.loss_of_member(host) or self._of_api_servers.get(host)
 
     def saw_host(self, name: str, facts: HostFacts | None, expected: DataRecord | None) -> None:
-        """Judge the etcd member in an observation of a host that began with this expectation. No facts: it has failed."""
+        """Judge the etcd member in an observation of a host that began with this expectation. No facts: it has failed.
+
+        Facts that came with a job's result have no expectation, so the last verdict stays.
+        """
+        if facts is not None and expected is None:
+            return
         self._of_members.pop(name, None)
         if facts is None or facts.etcd is None or expected is None or not self._still_holds(expected):
             return
