@@ -1,4 +1,4 @@
-"""Chooses the SSH server for tests of host scripts: OpenSSH's where it can let this user in, and otherwise asyncssh's."""
+"""Chooses the SSH server for tests of host scripts: OpenSSH's for root if it is installed, and otherwise asyncssh's."""
 
 import asyncio
 import os
@@ -48,7 +48,7 @@ class ThreadedServer:
 
 def start_any_server(home: Path) -> Sshd | ThreadedServer:
     """Start a server that runs commands as the current user. A test with needs always gets OpenSSH's."""
-    if needs.declared() or _sshd_lets_us_in():
+    if needs.declared() or _sshd_works_for_us():
         return Sshd(home, replaceable=True).start()
     return ThreadedServer(home).start()
 
@@ -66,7 +66,6 @@ def _account() -> pwd.struct_passwd | None:
         return None
 
 
-def _sshd_lets_us_in() -> bool:
-    account = _account()
-    has_shell = account is not None and account.pw_shell.endswith("sh")
-    return has_shell and shutil.which("sshd", path=SEARCH) is not None
+def _sshd_works_for_us() -> bool:
+    """Return True for root, if sshd is installed. Another user's sshd drops the connection where it cannot give a terminal to the group tty."""
+    return os.geteuid() == 0 and shutil.which("sshd", path=SEARCH) is not None
