@@ -171,6 +171,7 @@ sim: $(STAMP) ## simulated creations and upgrades with faults, and overlapping o
 	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --day-two
 	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --adopted
 	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --dead-hosts
+	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --twin
 	$(BIN)/python -m simulator.run --seed $(SEED) --runs $(RUNS) --jobs $(JOBS) --secrets
 
 sim-managers: $(STAMP) ## two state directories, kubectl, outages, take-backs and handovers: make sim-managers SEED=1 RUNS=200

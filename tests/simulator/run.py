@@ -23,6 +23,8 @@ from simulator.day_two.runner import by_cluster
 from simulator.day_two.scenario import scenarios_in
 from simulator.model.images import FAR, NEWER
 from simulator.scenarios import Scenario, sweep
+from simulator.twin import runner as twin_runner
+from simulator.twin import scenario as twin_scenario
 
 
 def main(arguments: list[str] | None = None) -> int:
@@ -39,6 +41,7 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument(
         "--shrink", action="store_true", help="leave out the operations that a failure of --day-two or --scenario does not need"
     )
+    parser.add_argument("--twin", action="store_true", help="run each fault with and without the operator; also takes --scenario")
     parser.add_argument("--dead-hosts", action="store_true", help="hosts die while BMCs misbehave and operators are killed")
     parser.add_argument(
         "--adopted", action="store_true", help="clusters of other tools, with random differences, are adopted and converted"
@@ -56,6 +59,8 @@ def main(arguments: list[str] | None = None) -> int:
         logging.disable(logging.CRITICAL)
     if options.crash:
         return _crashes(scenario(options.crash, options.control_planes, options.workers, options.seed), options.every)
+    if options.twin:
+        return _twins(parser, options)
     if not options.day_two and not options.scenario:
         return _runs(options)
     try:
@@ -89,6 +94,17 @@ def scenario(kind: str, control_planes: int, workers: int, seed: int) -> Scenari
         specs.host("x1", 200, "worker"),
     ]
     return lambda effect, side: scenarios.edit(spec, specs.spec(hosts=grown), seed, effect, side)
+
+
+def _twins(parser: argparse.ArgumentParser, options: argparse.Namespace) -> int:
+    try:
+        if options.scenario:
+            chosen = twin_scenario.scenarios_in(sys.stdin.read() if options.scenario == "-" else options.scenario)
+        else:
+            chosen = [twin_scenario.drawn(seed) for seed in range(options.seed, options.seed + options.runs)]
+    except ValueError as error:
+        parser.error(str(error))
+    return twin_runner.run_batch(chosen, options.jobs, trace=options.trace)
 
 
 def _crashes(scenario: Scenario, every: int) -> int:

@@ -102,6 +102,8 @@ OPERATIONS: dict[str, Operation] = {
     "lost-host": Operation(faults.lose_host, hosts=2),
     "lost-workloads": Operation(faults.lose_workloads, _WITH_IMAGES, hosts=2, weight=0.5),
     "sick-host": Operation(faults.sicken_host),
+    "incurable-host": Operation(faults.sicken_for_good, weight=0.5),
+    "unread-edit": Operation(faults.edit_unread, weight=0.5),
     "missing-disk": Operation(faults.lose_disk, weight=0.5),
     "deleted-nodes": Operation(faults.delete_nodes, hosts=2, weight=0.5),
     "cut-link": Operation(faults.cut_link),

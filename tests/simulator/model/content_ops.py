@@ -26,6 +26,7 @@ from sealcluster.core.ops import (
 from simulator.model import etc_hosts
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import Machine, Offers
+from simulator.model.model import Model
 from simulator.model.registry import Tree, container_layer
 from simulator.model.shell import MIRRORS
 
@@ -290,7 +291,7 @@ async def refresh_images(run: Execution, op: RefreshImages) -> None:
 
 def _pull(run: Execution, image: str) -> None:
     """Like crictl, it asks the registry for the tag even if the machine has the image."""
-    machine, mirror = run.machine, _mirror(run)
+    machine, mirror = run.machine, _mirror(run.model, run.machine)
     if not mirror.has_image(image):
         raise Failed(1, f"crictl: failed to pull {image}: not found")
     if not mirror.runs_on(machine.hardware.arch, image):
@@ -302,20 +303,30 @@ def _pull(run: Execution, image: str) -> None:
 def can_pull(run: Execution, image: str) -> bool:
     """Tell whether the machine could get this container image now."""
     try:
-        return _mirror(run).has_image(image)
+        return _mirror(run.model, run.machine).has_image(image)
     except Failed:
         return False
 
 
-def _mirror(run: Execution) -> Tree:
-    folders = (path.removeprefix(f"{MIRRORS}/").partition("/")[0] for path in run.machine.files.below(MIRRORS))
-    mirrors = [name for name in folders if "spec.registries" not in run.machine.files.text(f"{MIRRORS}/{name}/hosts.toml")]
+def reaches_registry(model: Model, machine: Machine) -> bool:
+    """Tell whether a registry of the cluster would answer a pull of the machine."""
+    try:
+        return bool(_mirror(model, machine).blobs)
+    except Failed:
+        return False
+
+
+def _mirror(model: Model, machine: Machine) -> Tree:
+    folders = (path.removeprefix(f"{MIRRORS}/").partition("/")[0] for path in machine.files.below(MIRRORS))
+    mirrors = [name for name in folders if "spec.registries" not in machine.files.text(f"{MIRRORS}/{name}/hosts.toml")]
     if not mirrors:
         raise Failed(1, "crictl: no mirror is configured")
     name, _, port = mirrors[0].rpartition(":")
-    network = run.model.network
-    for address in etc_hosts.addresses(run.machine.hosts_text, name):
-        server = network.target(run.machine, address)
-        if server is not None and server.units.active("registry") and int(port) == server.registry.port:
+    network = model.network
+    for address in etc_hosts.addresses(machine.hosts_text, name):
+        server = network.target(machine, address)
+        if server is None or network.closes(machine, server, int(port)):
+            continue
+        if server.units.active("registry") and int(port) == server.registry.port:
             return server.registry.served() or Tree()  # the first that answers decides, also if it lacks the image
     raise Failed(1, f"crictl: dial tcp {name}:{port}: connect: connection refused")

@@ -208,7 +208,8 @@ def _certificates(machine: Machine) -> dict[str, str]:
 def _etcd(model: Model, machine: Machine, now: float) -> EtcdFacts | None:
     kube = model.control_planes.of(machine)
     member_id = model.control_planes.member_of(machine)
-    if kube is None or member_id is None:
+    can_ask = "curl" not in machine.hardware.tools_missing or machine.units.answers("containerd")  # else etcdctl in its container
+    if kube is None or member_id is None or not can_ask:
         return None
     etcd = model.control_planes.etcd_of(machine, kube)
     member = etcd.members.get(member_id)

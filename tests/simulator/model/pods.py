@@ -20,8 +20,7 @@ KUBECONFIGS = {
 
 def _kubelet_works(machine: Machine) -> bool:
     """A kubelet that starts with an expired certificate ends at once."""
-    running = machine.units.active("kubelet") and machine.units.active("containerd")
-    return running and machine.units.since("kubelet") <= expiry.ends(machine, KUBELET_CERTIFICATE)
+    return machine.units.starts_sandboxes() and machine.units.since("kubelet") <= expiry.ends(machine, KUBELET_CERTIFICATE)
 
 
 @dataclass

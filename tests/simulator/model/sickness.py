@@ -38,6 +38,22 @@ SICKNESSES = {
     "damaged-database": Sickness("containerd", "invalid database", "rebuild"),
     "unknown-flag": Sickness("kubelet", "unknown flag: --typo", "person"),
 }
+INCURABLE = {
+    "swap-on": Sickness("kubelet", "failed to run Kubelet: running with swap on is not supported", "person"),
+    "kubelet-panic": Sickness("kubelet", "panic: runtime error: invalid memory address or nil pointer dereference", "person"),
+    "mistyped-runtime": Sickness("containerd", "failed to load TOML: /etc/containerd/config.toml: expected character =", "person"),
+    "dead-nfs-server": Sickness("kubelet", "", "person"),
+    "dead-snapshotter": Sickness("containerd", "", "person"),
+    "missing-runtime": Sickness("pod", 'exec: "nvidia-container-runtime": executable file not found in $PATH', "person"),
+    "forbidden-overlay": Sickness("pod", "failed to mount rootfs component: no such device", "person"),
+    "mistyped-plugin": Sickness("network", 'plugin type="tuning" failed (add): invalid sysctl key', "person"),
+}
+"""More faults that survive every step."""
+OF_PODS = {
+    "pod-hangs-runtime": Sickness("containerd", "", "eviction"),
+    "pod-takes-inotify": Sickness("pod", "failed to create shim task: too many open files", "eviction"),
+}
+"""Faults that a pod causes wherever it runs."""
 
 
 @simulates(HealHost, seconds=(0.5, 4.0))
@@ -46,6 +62,7 @@ async def heal_host(run: Execution, op: HealHost) -> None:
     await run.spend(1.0)
     parts = {*op.units, *(["pod"] if "containerd" in op.units else []), *(["network"] if op.network else [])}
     run.machine.units.cure("restart", run.now, parts)
+    run.machine.units.read_edits(op.units, run.now)
 
 
 @simulates(RebuildRuntime, seconds=(3.0, 100.0))

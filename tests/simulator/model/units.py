@@ -33,6 +33,8 @@ class Units:
     """Faults: containerd's words for every new ``pod``, or for its ``network``."""
     cures: dict[str, str] = field(default_factory=dict)
     """By unit or kind of refusal: the step of a repair that ends its fault."""
+    latent: dict[str, str] = field(default_factory=dict)
+    """By unit: the error of an edit that its running process has not read. It fails from its next start on, until a person comes."""
 
     def sicken(self, part: str, words: str, cure: str, now: float) -> None:
         """Begin a fault that lasts until this step. A unit without words hangs."""
@@ -53,6 +55,16 @@ class Units:
                 unit.hangs, unit.error = False, ""
                 if unit.state == "activating":
                     unit.run(now)
+
+    def read_edits(self, names: Collection[str], now: float) -> None:
+        """Let these services, which are starting anew, run into their latent faults."""
+        for name in sorted(self.latent.keys() & set(names)):
+            self.table[name].hangs = False
+            self.sicken(name, self.latent.pop(name), "person", now)
+
+    def starts_sandboxes(self) -> bool:
+        """True if the kubelet and containerd would start a pod in the host's network."""
+        return self.answers("kubelet") and self.answers("containerd") and "pod" not in self.refusals
 
     def answers(self, name: str) -> bool:
         """True if the service runs and does not hang."""
@@ -86,6 +98,7 @@ class Units:
     def remove(self, name: str) -> None:
         """Stop a service and remove its unit file."""
         self.table.pop(name, None)
+        self.latent.pop(name, None)
         for part in (name, *self.refusals):
             self.cures.pop(part, None)
         self.refusals.clear()
@@ -109,6 +122,7 @@ class Units:
         """Start all enabled services."""
         self.cure("reboot", now)
         self.cure("restart", now, [name for name, unit in self.table.items() if unit.hangs])
+        self.read_edits(self.table, now)
         for unit in self.table.values():
             if unit.enabled:
                 unit.run(now)

@@ -22,6 +22,7 @@ from simulator.model.machine import Machine
 from simulator.model.model import Model
 from simulator.model.objects import ObjectApi
 from simulator.model.programs import stored_config_map
+from simulator.model.user_pods import UserPods
 
 
 class ModelWorkloads:
@@ -34,6 +35,8 @@ class ModelWorkloads:
         """True while some kind of object cannot be listed."""
         self.listings = 0
         """How often all pods were read."""
+        self.user_pods: UserPods | None = None
+        """Without them, a Node has only a number of pods."""
 
     def open(self, cluster: str, endpoints: Sequence[ApiServer], domain: str, pki: PKI) -> ModelWorkload:
         return ModelWorkload(self, tuple(endpoints), in_use(pki.ca)[0])
@@ -192,12 +195,17 @@ class ModelWorkload:
         if found.ready and any(until > self._model.now() for until in kube.proxies_replaced_at):
             kube.drained_without_proxy.add(node)
         kube.dns_nodes = ["" if name == node else name for name in kube.dns_nodes]
+        if self._parent.user_pods is not None:
+            left, blockers = self._parent.user_pods.evict(node, force=force, empty_dir=empty_dir)
+            return left, "".join(blockers[:1])
         left, found.pods = found.pods // 2, found.pods // 2
         return left, ""
 
     async def drain_blockers(self, node: str, *, force: bool = False, empty_dir: bool = True) -> tuple[str, ...]:
         """Why evictions would be blocked."""
         blocked = (await self._kube(f"looking at the pods of {node}")).blocked_evictions.get(node, "")
+        if self._parent.user_pods is not None and not blocked:
+            return self._parent.user_pods.evict(node, force=force, empty_dir=empty_dir, dry_run=True)[1]
         return (blocked,) if blocked else ()
 
     async def pods_on(self, node: str) -> list[Object]:

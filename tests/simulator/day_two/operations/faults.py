@@ -8,7 +8,7 @@ from simulator.day_two.administrator import Administrator
 from simulator.day_two.lasting import Fault, has_reason, names_host, network_names
 from simulator.model import data_disks, lost_nodes
 from simulator.model.machine import Machine
-from simulator.model.sickness import SICKNESSES
+from simulator.model.sickness import INCURABLE, OF_PODS, SICKNESSES
 
 
 def stays_down(admin: Administrator, machine: Machine, delay: float = 0.0) -> None:
@@ -162,7 +162,15 @@ async def delete_network(admin: Administrator) -> None:
 
 async def sicken_host(admin: Administrator) -> None:
     """Keep pods from starting on a joined host, or delete CoreDNS. In half of the clusters, the spec allows every repair."""
-    name, kind = admin.any_host(), admin.rng.choice([*SICKNESSES, "coredns"])
+    await _sicken(admin, admin.any_host(), admin.rng.choice([*SICKNESSES, "coredns"]))
+
+
+async def sicken_for_good(admin: Administrator) -> None:
+    """Give a joined host a fault that no repair ends."""
+    await _sicken(admin, admin.any_host(), admin.rng.choice([*INCURABLE, *OF_PODS]))
+
+
+async def _sicken(admin: Administrator, name: str, kind: str) -> None:
     machine = admin.model.machine(name)
     if admin.rng.random() < 0.5:
         admin.spec["hostRepair"] = {**admin.spec.get("hostRepair", {}), "rebuild": True}
@@ -171,7 +179,7 @@ async def sicken_host(admin: Administrator) -> None:
         admin.kube.deleted_addons.add(kind)
     if kind == "coredns" or admin.has_foreign_hosts() or name not in admin.kube.nodes or not machine.units.answers("kubelet"):
         return
-    sickness = SICKNESSES[kind]
+    sickness = (SICKNESSES | INCURABLE | OF_PODS)[kind]
     sickness.befall(machine, admin.model.now())
     admin.faults.append(
         Fault(
@@ -184,6 +192,28 @@ async def sicken_host(admin: Administrator) -> None:
         )
     )
     await admin.wait(admin.rng.choice((0, 120, 240)))
+
+
+async def edit_unread(admin: Administrator) -> None:
+    """Mistype a flag of a running kubelet. That shows only once a repair or a boot starts it anew."""
+    name = admin.any_host()
+    units = admin.model.machine(name).units
+    if admin.has_foreign_hosts() or not units.answers("kubelet"):
+        return
+    units.latent["kubelet"] = SICKNESSES["unknown-flag"].words
+
+    def fails() -> bool:
+        return units.cures.get("kubelet") == "person"
+
+    admin.faults.append(
+        Fault(
+            f"{name} has a mistyped flag",
+            lambda report: fails() and names_host(name)(report),
+            lambda: units.cure("person", admin.model.now(), ["kubelet"]),
+            lasts=lambda: fails() or "kubelet" in units.latent,
+            prevents_ready=lambda: fails() and admin.is_in_service(name),
+        )
+    )
 
 
 async def lose_disk(admin: Administrator) -> None:

@@ -1,0 +1,130 @@
+"""The faults that the twin draws. Each returns what a person does to undo it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+
+from simulator import etcd_damage
+from simulator.model.machine import Machine
+from simulator.model.sickness import INCURABLE, OF_PODS, SICKNESSES, Sickness
+from simulator.model.user_pods import App
+from simulator.twin.world import World
+
+Undo = Callable[[], object]
+Fault = Callable[[World, Machine], Undo]
+YEARS = 8 * 365 * 86400.0
+
+
+def _sicken(sickness: Sickness, world: World, machine: Machine) -> Undo:
+    if sickness.part not in machine.units.cures:
+        sickness.befall(machine, world.model.now())
+    return lambda: machine.units.cure(sickness.cure, world.model.now(), [sickness.part])
+
+
+def _damage_database(world: World, machine: Machine) -> Undo:
+    """Damage containerd's database. Nobody gets the imported images back that it has listed."""
+    machine.images -= {pod.app.imported_image for pod in world.pods.pods}
+    return _sicken(SICKNESSES["damaged-database"], world, machine)
+
+
+def _deploy(sickness: Sickness, world: World, machine: Machine) -> Undo:
+    app = App(f"bad-{sickness.part}-{machine.name}", causes=sickness)
+    world.pods.add(app, world.place_near(machine.name))
+    return lambda: world.pods.delete(app)
+
+
+def _set(owner: object, name: str, value: object) -> Undo:
+    former = getattr(owner, name)
+    setattr(owner, name, value)
+    return lambda: setattr(owner, name, former)
+
+
+def _add(members: set[str], machine: Machine) -> Undo:
+    members.add(machine.name)
+    return lambda: members.discard(machine.name)
+
+
+def _both(first: Undo, second: Undo) -> Undo:
+    return lambda: (first(), second())
+
+
+def _close_registry(world: World, _machine: Machine) -> Undo:
+    closed, port = world.model.network.closed_ports, world.model.machine("m1").registry.port
+    closed.add(port)
+    return lambda: closed.discard(port)
+
+
+def _lose_pause_image(world: World, machine: Machine) -> Undo:
+    sickness = Sickness("pod", "failed to get sandbox image: dial tcp: i/o timeout", "person")
+    return _both(_close_registry(world, machine), _sicken(sickness, world, machine))
+
+
+def _boot_in_the_past(world: World, machine: Machine) -> Undo:
+    world.model.power_off(machine)
+    undo = _set(machine, "skew", -YEARS)
+    world.model.power_on(machine)
+    return undo
+
+
+def _lose_power(world: World, machine: Machine) -> Undo:
+    world.model.power_off(machine)
+    return lambda: world.model.power_on(machine)
+
+
+def _crash_agent(world: World, machine: Machine) -> Undo:
+    crashing = world.model.control_planes.pod_network.crashing_agents
+    crashing[machine.name] = "failed to find any valid interface to use"
+    return lambda: crashing.pop(machine.name)
+
+
+def _damage_member(world: World, machine: Machine) -> Undo:
+    host = machine if world.kube.nodes[machine.name].control_plane else world.model.machine("m1")
+    member = etcd_damage.member_on(world.kube, host)
+    member.crash = etcd_damage.INVALID_DATABASE
+    return lambda: setattr(member, "crash", "")
+
+
+def _edit_unread(sickness: Sickness, world: World, machine: Machine) -> Undo:
+    units = machine.units
+    units.latent[sickness.part] = sickness.words
+    return _both(lambda: units.latent.pop(sickness.part, None), lambda: units.cure("person", world.model.now(), [sickness.part]))
+
+
+def _disable_kubelet(world: World, machine: Machine) -> Undo:
+    machine.units.table["kubelet"].enabled = False
+    return lambda: machine.units.start("kubelet", world.model.now())
+
+
+def _break_boot(world: World, machine: Machine) -> Undo:
+    undo = _both(_set(machine, "destroyed", True), _set(world.sim.bmcs.of(machine.name), "boots", False))
+    return _both(undo, lambda: world.model.power_on(machine))
+
+
+OF_HOSTS: dict[str, Fault] = {
+    **{name: partial(_sicken, sickness) for name, sickness in (SICKNESSES | INCURABLE).items()},
+    "damaged-database": _damage_database,
+}
+MOVING: dict[str, Fault] = {name: partial(_deploy, sickness) for name, sickness in OF_PODS.items()}
+AROUND: dict[str, Fault] = {
+    "no-pause-image": _lose_pause_image,
+    "dead-battery": _boot_in_the_past,
+    "power-loss": _lose_power,
+    "damaged-member": _damage_member,
+    "slow-host": lambda _world, machine: _set(machine, "slow", 8.0),
+    "full-disk": lambda _world, machine: _set(machine.files, "full", True),
+    "cut-link": lambda world, machine: _add(world.model.network.cut, machine),
+    "dead-switch-port": lambda world, machine: _add(world.model.network.isolated, machine),
+    "closed-tunnel": lambda world, machine: _add(world.model.control_planes.pod_network.closed_tunnels, machine),
+}
+"""Faults whose cause is not in the kubelet or containerd."""
+LATENT: dict[str, Fault] = {
+    "unread-flag": partial(_edit_unread, SICKNESSES["unknown-flag"]),
+    "unread-runtime-typo": partial(_edit_unread, INCURABLE["mistyped-runtime"]),
+    "disabled-kubelet": _disable_kubelet,
+    "mistyped-fstab": _break_boot,
+    "closed-registry": _close_registry,
+    "crashing-agent": _crash_agent,
+}
+"""Faults that harm no pod until something is started anew."""
+FAULTS = OF_HOSTS | MOVING | AROUND | LATENT
