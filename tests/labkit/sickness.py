@@ -33,6 +33,11 @@ def _hang(unit):
     return Fault(f"systemctl kill --kill-whom=main -s STOP {unit}", f"{unit}.service runs but does not answer")
 
 
+def _hang_container(name):
+    process = f"$(crictl inspect -o go-template --template '{{{{.info.pid}}}}' $(crictl ps -q --name '^{name}$'))"
+    return Fault(f"kill -STOP {process}", f"{name} runs but does not answer", FIVE_MINUTES)
+
+
 def _crash(unit, damage, words):
     return Fault(
         f"systemctl stop {unit}; {damage}; systemctl start --no-block {unit}",
@@ -47,10 +52,24 @@ def _cut_off(path):
 _SUBNET = "net=$(sed -n 's/^FLANNEL_SUBNET=\\(.*\\)\\.1\\/24/\\1/p' /run/flannel/subnet.env)"
 _LEAK = "for n in $(seq 2 254); do [ -e $net.$n ] || { printf '%064x\\r\\neth0' $n >$net.$n; touch -d '1 hour ago' $net.$n; }; done"
 _BOLT = "/var/lib/containerd/io.containerd.metadata.v1.bolt/meta.db"
+_FLAGS = "/var/lib/kubelet/kubeadm-flags.env"
 FAULTS = {
     "hung-containerd": _hang("containerd"),
     # Like kubernetes/kubernetes#75846.
     "hung-kubelet": _hang("kubelet"),
+    "hung-kube-proxy": _hang_container("kube-proxy"),
+    "hung-haproxy": _hang_container("kube-sealcluster-haproxy"),
+    "hung-cni-plugin": Fault(
+        "mkdir -p /var/lib/cni/networks/cbr0 && systemd-run --collect --unit=cni-lock flock /var/lib/cni/networks/cbr0/lock sleep infinity",
+        "a pod gets no network: .*host-local waits for a lock",
+        FIVE_MINUTES,
+        undo="systemctl stop cni-lock",
+    ),
+    "mistyped-kubelet-flag": Fault(
+        f"""sed -i 's/ARGS="/&--max-podz=50 /' {_FLAGS} && systemctl restart --no-block kubelet""",
+        "kubelet.service does not stay up: .*unknown flag: --max-podz",
+        undo=f"sed -i 's/--max-podz=50 //' {_FLAGS} && systemctl restart kubelet",
+    ),
     "empty-kubelet-conf": _crash("kubelet", ": >/etc/kubernetes/kubelet.conf", "kubeconfig|configuration"),
     # Like kubernetes/kubernetes#73779, where the file is missing.
     "empty-kubelet-config": _crash("kubelet", ": >/var/lib/kubelet/config.yaml", "config.yaml"),

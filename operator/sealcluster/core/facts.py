@@ -307,12 +307,20 @@ class HostFacts:
     unit_errors: Mapping[str, str] = field(default_factory=dict)
     """The last error in the log of each unit that has failed, is starting, or does not listen; empty if it has logged none."""
     silent_units: tuple[str, ...] = ()
-    """The units that have not answered within seconds: containerd with a pod, the kubelet with its health."""
+    """The units that have failed to answer: containerd with a pod, the kubelet with its health."""
+    silent_containers: tuple[str, ...] = ()
+    """Those of `FactsQuery.static_pods` and `FactsQuery.proxies` that run and have failed to answer."""
+    has_silent_disk: bool = False
+    """True if opening a file in /var/lib for writing hangs."""
+    pending_tests: tuple[str, ...] = ()
+    """The tests that have no answer yet, while the kubelet would still wait. They have neither passed nor failed."""
     missing_resolver: str = ""
     """The file from which the kubelet takes the DNS settings of pods, if it cannot be read."""
     pod_failure: str = ""
     pod_network_failure: str = ""
-    """containerd's refusal of the last test pod in the host's network, and of the last one with a network of its own."""
+    """Why the last test pod in the host's network has not started, and the last one with a network of its own. It may be in `pending_tests`."""
+    has_leaked_addresses: bool = False
+    """True if pod addresses are reserved for sandboxes that do not exist. Only observed after a test pod has got no network."""
     unwritable: tuple[str, ...] = ()
     """Data directories on a file system that refuses writes."""
     mounts: MountFacts = field(default_factory=MountFacts)

@@ -18,6 +18,11 @@ LASTING = 30.0
 RUNTIME, SHIM, KUBELET = "containerd", "image-cri-shim", "kubelet"
 STATIC_PODS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
 """The static pods of the control plane, in the order in which they need each other."""
+KUBE_PROXY = "kube-proxy"
+DISK_TEST, POD_TEST, POD_NETWORK_TEST = "disk", "pod", "pod-network"
+"""Names in `HostFacts.pending_tests`. The other tests have the name of their unit or container."""
+NO_ANSWER_YET = "no answer yet"
+_DISK_REMEDY = "read the kernel's log (dmesg), repair the disk or its file system, and reboot the host"
 
 
 class Part(Enum):
@@ -31,13 +36,19 @@ class Part(Enum):
     POD = auto()
     MANIFEST = auto()
     STATIC_POD = auto()
+    PROXY = auto()
+    """A worker's load balancer, or kube-proxy."""
     POD_NETWORK = auto()
+    UNANSWERED = auto()
+    """Any part whose test has no answer yet. The host may only be slow, so it gets no repair, but it has not passed either."""
     LEASE = auto()
     ADMISSION = auto()
 
 
-REPAIRABLE = (Part.UNIT, Part.POD, Part.POD_NETWORK)
+REPAIRABLE = (Part.UNIT, Part.POD, Part.PROXY, Part.POD_NETWORK)
 """The parts that a restart, a reboot or a rebuild may repair. Static pods crash for causes that survive these."""
+ONLY_RESTARTED = (Part.PROXY,)
+"""Those of them that are never a reason to interrupt the host."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,32 +57,62 @@ class Symptom:
 
     part: Part
     subject: str
-    """The unit, the static pod or the pod network; empty for other parts."""
+    """The unit, the container, the pod network or the unanswered test; empty for other parts."""
     text: str = field(compare=False)
     remedy: str = field(compare=False)
 
 
 def symptoms(facts: HostFacts) -> Iterator[Symptom]:
     """Yield the symptoms of a joined host, the cause before what follows from it."""
+    yield from _of_machine(facts)
+    if facts.pod_failure and POD_TEST not in facts.pending_tests:
+        yield _of_test(facts, POD_TEST)
+    for pod in STATIC_PODS:
+        if f"{pod}.yaml" in facts.damaged_manifests:
+            yield Symptom(Part.MANIFEST, pod, f"{MANIFESTS}/{pod}.yaml is damaged", "see the condition Drifted")
+        elif crash := facts.pod_crashes.get(pod):
+            yield Symptom(Part.STATIC_POD, pod, crash, _read_container_log(pod))
+        elif pod in facts.silent_containers:
+            yield _of_test(facts, pod)
+    yield from (_of_test(facts, name) for name in facts.silent_containers if name not in STATIC_PODS)
+    if facts.pod_network_failure and POD_NETWORK_TEST not in facts.pending_tests:
+        yield _of_test(facts, POD_NETWORK_TEST)
+    for test in facts.pending_tests:
+        feared = _of_test(facts, test)
+        yield Symptom(Part.UNANSWERED, test, f"{feared.text} (the host may only be slow)", feared.remedy)
+
+
+def _of_machine(facts: HostFacts) -> Iterator[Symptom]:
+    """Yield the symptoms of what every pod needs: the disk, the units and the resolver."""
     if facts.unwritable:
-        remedy = "read the kernel's log (dmesg), repair the disk or its file system, and reboot the host"
-        yield Symptom(Part.DISK, "", f"the disk is not writable at {', '.join(facts.unwritable)}", remedy)
+        yield Symptom(Part.DISK, "", f"the disk is not writable at {', '.join(facts.unwritable)}", _DISK_REMEDY)
+    elif facts.has_silent_disk:
+        yield _of_test(facts, DISK_TEST)
     for unit in (RUNTIME, SHIM, KUBELET):
         if text := unit_failure(facts, unit):
             yield Symptom(Part.UNIT, unit, text, f"read its log on the host: journalctl -u {unit}")
     if facts.missing_resolver:
         text = f"the kubelet starts no pod without {facts.missing_resolver}, which is missing"
         yield Symptom(Part.RESOLVER, "", text, "restore that file, or start the service that writes it")
-    if facts.pod_failure:
-        yield Symptom(Part.POD, RUNTIME, f"a pod cannot start: {facts.pod_failure}", f"read the log on the host: journalctl -u {RUNTIME}")
-    for pod in STATIC_PODS:
-        if f"{pod}.yaml" in facts.damaged_manifests:
-            yield Symptom(Part.MANIFEST, pod, f"{MANIFESTS}/{pod}.yaml is damaged", "see the condition Drifted")
-        elif crash := facts.pod_crashes.get(pod):
-            yield Symptom(Part.STATIC_POD, pod, crash, f"read its log on the host: crictl logs $(crictl ps -a -q -l --name {pod})")
-    if facts.pod_network_failure:
+
+
+def _of_test(facts: HostFacts, test: str) -> Symptom:
+    """Return the symptom of a host that fails this timed test."""
+    if test == DISK_TEST:
+        return Symptom(Part.DISK, "", "the disk of /var/lib does not answer", _DISK_REMEDY)
+    if test == POD_TEST:
+        return Symptom(Part.POD, RUNTIME, f"a pod cannot start: {facts.pod_failure}", f"read the log on the host: journalctl -u {RUNTIME}")
+    if test == POD_NETWORK_TEST:
         remedy = "check /etc/cni/net.d on the host, and the log of the pod network's pod there"
-        yield Symptom(Part.POD_NETWORK, "the pod network", f"a pod gets no network: {facts.pod_network_failure}", remedy)
+        return Symptom(Part.POD_NETWORK, "the pod network", f"a pod gets no network: {facts.pod_network_failure}", remedy)
+    if test in (RUNTIME, KUBELET):
+        return Symptom(Part.UNIT, test, f"{test}.service runs but does not answer", f"read its log on the host: journalctl -u {test}")
+    part = Part.STATIC_POD if test in STATIC_PODS else Part.PROXY
+    return Symptom(part, test, f"{test} runs but does not answer", _read_container_log(test))
+
+
+def _read_container_log(name: str) -> str:
+    return f"read its log on the host: crictl logs $(crictl ps -a -q -l --name {name})"
 
 
 def unit_failure(facts: HostFacts, unit: str) -> str:

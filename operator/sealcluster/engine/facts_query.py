@@ -13,10 +13,11 @@ from sealcluster.core.key_files import SIGNING_FILES
 from sealcluster.core.needs import USUAL, Needs, needs_of
 from sealcluster.core.network_facts import NetworkQuery
 from sealcluster.core.ports import FactsQuery
-from sealcluster.core.symptoms import STATIC_PODS
+from sealcluster.core.symptoms import KUBE_PROXY, STATIC_PODS
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
+from sealcluster.render.static_pods import HAPROXY_NAME, LVSCARE_NAME
 from sealcluster.rules.encryption import foreign_key_file
 from sealcluster.rules.load_balancer import balancer_targets
 from sealcluster.rules.preflight.network import checked_ports, join_ports, member_ports
@@ -44,6 +45,7 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
         rootfs=paths.rootfs(known.desired.name) if in_inventory else "",
         registry=paths.registry_tree(known.desired.name) if in_inventory else "",
         static_pods=tuple(zip(STATIC_PODS, (2379, int(spec.endpoint.port), 10257, 10259), strict=True)) if has_etcd else (),
+        proxies=_proxies(known, host),
         pod=_is_pod_test_due(known, host, has_network=network is not None),
         etcd=has_etcd,
         certificates=in_inventory and host.is_control_plane,
@@ -61,6 +63,13 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
         ssh_address=host.spec is not None and host.spec.only_for_ssh,
         reboot=spec.rollout.reboot is Reboot.IF_REQUIRED,
     )
+
+
+def _proxies(known: Knowledge, host: HostView) -> tuple[tuple[str, int], ...]:
+    """Return the names and ports of the proxies that the host may run. kube-proxy is last, because it needs the load balancer."""
+    if host.entry is None:
+        return ()
+    return (HAPROXY_NAME, int(known.desired.spec.endpoint.port)), (LVSCARE_NAME, 0), (KUBE_PROXY, 10256)
 
 
 def _is_pod_test_due(known: Knowledge, host: HostView, *, has_network: bool) -> bool:

@@ -10,13 +10,20 @@ from sealcluster.core.facts import HostFacts, NodeFacts
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.plan import Problem
 from sealcluster.core.ports import FactsQuery
-from sealcluster.core.symptoms import LASTING, REPAIRABLE, Part, Symptom, symptoms
+from sealcluster.core.symptoms import LASTING, POD_NETWORK_TEST, POD_TEST, REPAIRABLE, Part, Symptom, symptoms
 from sealcluster.engine.async_utils import monotonic
 
 NODE_GRACE = 40.0
 """Seconds for which a kubelet has been silent when Kubernetes marks its Node. It is 50 from v1.32 on."""
 JUST_FAILED = 5.0
 """Seconds for which a failed observation is as good as a new one."""
+
+
+def _first_seen(found: list[Symptom], former: Mapping[Symptom, float], now: float) -> dict[Symptom, float]:
+    """Return when each symptom was first seen. A failure continues the wait that it ends, or the host would seem well between them."""
+    ended_waits = (since for each, since in former.items() if each.part is Part.UNANSWERED and each not in found)
+    failing_since = min(ended_waits, default=now)
+    return {each: former.get(each, now if each.part is Part.UNANSWERED else failing_since) for each in found}
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,7 +115,8 @@ class Observation:
         if of_mounts is not None:
             found = (of_mounts, *found)
         former = self.symptoms
-        self.symptoms = {each: float("-inf") if former is None or each.part in at_once else former.get(each, now) for each in found}
+        since = _first_seen(list(found), former or {}, now)
+        self.symptoms = {each: float("-inf") if former is None or each.part in at_once else time for each, time in since.items()}
 
     def track_verdict(self, now: float, *, is_treated: bool, lacks_agent: bool) -> None:
         """Update `verdict` from `symptoms`. The time in which the pod network lacks its agent does not count against the host."""
@@ -128,7 +136,14 @@ class Observation:
             self.pod_tested_at = now
         if is_tested or former is None or not (former.pod_failure or former.pod_network_failure):
             return facts
-        return replace(facts, pod_failure=former.pod_failure, pod_network_failure=former.pod_network_failure)
+        pending = (test for test in former.pending_tests if test in (POD_TEST, POD_NETWORK_TEST))
+        return replace(
+            facts,
+            pod_failure=former.pod_failure,
+            pod_network_failure=former.pod_network_failure,
+            has_leaked_addresses=former.has_leaked_addresses,
+            pending_tests=(*facts.pending_tests, *pending),
+        )
 
     def end_backoff(self) -> None:
         """Let the next observation try an unreachable host, unless that has failed this very moment."""

@@ -18,7 +18,7 @@ from sealcluster.core.mounts import mount_symptom
 from sealcluster.core.plan import CONNECT, Failure, Problem
 from sealcluster.core.ports import FactsQuery, Fence, HostPort, HostTarget
 from sealcluster.core.state import UNKNOWN_MACHINE
-from sealcluster.core.symptoms import Part
+from sealcluster.core.symptoms import RUNTIME, Part
 from sealcluster.core.unknown import UNKNOWN
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
 from sealcluster.engine.backoff import delay
@@ -292,7 +292,8 @@ class Observer(Knowledge):
         observation.finished = number
         self.network.saw_host(name, facts, probe, began)
         self.data.saw_host(name, facts, expected)
-        await self._take_facts(name, observation, facts, reach, now, has_pod_test=query.pod)
+        has_pod_test = query.pod and RUNTIME not in facts.pending_tests  # the test pod stays due until containerd answers
+        await self._take_facts(name, observation, facts, reach, now, has_pod_test=has_pod_test)
 
     async def _take_facts(
         self, name: str, observation: Observation, facts: HostFacts, reach: HostTarget, now: float, *, has_pod_test: bool
@@ -332,7 +333,7 @@ class Observer(Knowledge):
         if is_treated or self.network.conclusive:
             observation.track_symptoms(now, tuple(Part), of_mounts)
         else:
-            at_once = [Part.POD] if is_first_test else []
+            at_once = [Part.POD, Part.UNANSWERED] if is_first_test else []
             if not is_drained:  # a disk that comes late in the reboot for an update must not end the command
                 at_once.append(Part.MOUNT)
             observation.track_symptoms(now, at_once, of_mounts)

@@ -19,6 +19,7 @@ from sealcluster.core.ports import FactsQuery
 from sealcluster.core.redact import whole_words
 from sealcluster.host import host_records, linux
 from sealcluster.host.etcd import parse_etcd
+from sealcluster.host.health import with_test_results
 from sealcluster.host.image_content import content_values, parse_content
 from sealcluster.host.mounts import parse_mounts
 from sealcluster.host.network_probe import parse_pod_probe, parse_probe, probe_lines
@@ -37,6 +38,8 @@ _TIMESTAMP = re.compile(r'^([IWEF][0-9]{4} [^\]]*\] |time="[^"]*" )')
 FACTS_LIMIT = 4 << 20
 """Maximum size of the facts script's output in bytes. A host with 2,000 managed files needs a tenth of it.
 An operator of 2,000 hosts must not keep larger answers in memory."""
+POD_WAIT = 17
+"""Seconds for which an observation waits for each of its two test pods. A later one reports a slower pod."""
 MAX_NAME = 253
 MAX_WORD = 64
 MAX_LINE = 300
@@ -56,6 +59,8 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
         "PROBE": [*(f"{address} {port}" for address, port in query.probe), *(" ".join(map(str, balancer)) for balancer in query.balancers)],
         "NETWORK": probe_lines(query.network),
         "STATIC_PODS": [f"{name} {port:04X}" for name, port in query.static_pods],
+        "PROXIES": [f"{name} {port:04X}" for name, port in query.proxies],
+        "POD_WAIT": POD_WAIT,
         "REGISTRY": query.registry,
         "PORTS": " ".join(f"{port:04X}" for port in query.ports),
         "TOOLS": " ".join(sorted(needs.commands)),
@@ -94,7 +99,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
     addresses = linux.addresses(lines("addresses"))
     needs = USUAL | query.needs
     has_shared_serial = word("chassis_type") in _SHARED_CHASSIS and word("product_serial") == word("chassis_serial")
-    return HostFacts(
+    facts = HostFacts(
         machine_id=_NOT_IN_IDS.sub("_", word("machine-id")),
         hostname=word("hostname", MAX_NAME),
         boot_id=_NOT_IN_IDS.sub("_", word("boot-id")),
@@ -126,7 +131,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         noexec=tuple(printable(line, MAX_LINE) for line in lines("noexec")[:MAX_LEFTOVERS]),
         occupied=tuple(printable(line, MAX_LINE) for line in lines("occupied")[:MAX_LEFTOVERS]),
         dns_before_hosts_file=linux.dns_before_hosts_file(texts.get("name-sources", "")),
-        listening=linux.ports(lines("listening")),
+        listening=linux.ports([line.removesuffix("+") for line in lines("listening")]),
         holders={port: printable(holder, MAX_LINE) for port, holder in linux.holders(lines("holders")).items()},
         answers=answers,
         unanswered=frozenset(query.probe) - answers,
@@ -159,10 +164,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         hosts_overridden="hosts-overridden" in raw,
         units=linux.units(texts.get("units", ""), query.units),
         unit_errors={unit: _last_error(unit, lines(f"unit-log {unit}")) for unit in query.units if f"unit-log {unit}" in raw},
-        silent_units=tuple(unit for unit in query.units if f"silent {unit}" in raw),
         missing_resolver=word("missing-resolver"),
-        pod_failure=_refusal(texts.get("pod-failure", "")),
-        pod_network_failure=_refusal(texts.get("pod-network-failure", "")),
         unwritable=tuple(printable(line, MAX_WORD) for line in lines("unwritable")[:4]),
         mounts=parse_mounts(lines),
         registry_empty="registry-empty" in raw,
@@ -185,17 +187,12 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         peer_address=word("etcd-peer"),
         snapshots=host_records.snapshots(lines("snapshots")),
     )
+    return with_test_results(facts, lines, query)
 
 
 def _quoted(line: str, limit: int) -> str:
     """Return the beginning of what another process has said."""
     return printable(whole_words(line, limit), limit)
-
-
-def _refusal(answer: str) -> str:
-    """Return containerd's words without crictl's quoting, and without the IDs that differ with every test."""
-    words = answer.strip().removesuffix('"').replace('\\"', '"')
-    return _quoted(re.sub(r'^code = \w+ desc = | ?"?[0-9a-f]{64}"?', "", words), 2 * MAX_LINE)
 
 
 def _last_error(unit: str, log: list[str]) -> str:

@@ -75,7 +75,7 @@ class RepairHosts(Phase):
         may_need_member = host.was_control_plane and (host.facts.etcd is None or damage_of(view, host))
         if may_need_member and treatment.is_asked(view, host):
             return None
-        is_proven = host.steady_for >= RECOVERED and host.facts_age < RECOVERED
+        is_proven = host.steady_for >= RECOVERED and host.facts_age < RECOVERED and not host.facts.pending_tests
         wait = None if is_proven else waits.for_time(f"more tests of {host.name}", host.name)
         return Action(self.name, END, host.name, why="it passes its tests", waiting_for=wait)
 
@@ -142,13 +142,18 @@ async def _record(context: Context, host: HostView, **changes: object) -> None:
 
 async def _restart(context: Context, view: ClusterView, host: HostView) -> None:
     """Restore what is damaged, and restart every unit that has failed."""
+    assert host.facts is not None
     symptoms = treatment.repairable(view, host)
+    cause = symptoms[0].part
+    proxies = tuple(symptom.subject for symptom in symptoms if symptom.part is Part.PROXY)
     server = f"https://{view.spec.endpoint.domain}:{view.spec.endpoint.port}"
     op = HealHost(
         root=paths.rootfs(view.name),
         node=host.name,
-        units=tuple(dict.fromkeys(symptom.subject for symptom in symptoms if symptom.part is not Part.POD_NETWORK)),
-        network=symptoms[0].part is Part.POD_NETWORK,
+        units=tuple(dict.fromkeys(symptom.subject for symptom in symptoms if symptom.part in (Part.UNIT, Part.POD))),
+        containers=proxies if cause is Part.PROXY else (),  # they return only if containerd and the kubelet work
+        addresses=cause is Part.POD_NETWORK and host.facts.has_leaked_addresses,
+        network=cause is Part.POD_NETWORK and not host.facts.has_leaked_addresses,
         ca=trusted_ca(view, host),
         server=server,
         other_server=f"https://{view.leader.node_ip}:{view.spec.endpoint.port}" if view.leader else server,

@@ -111,7 +111,7 @@ def missing_for_rejoin(view: ClusterView, host: HostView) -> Wait | None:
         return waits.for_person(f"a writable disk with free space on {host.name}", host.name)
     if shortage := _mib_missing_for_etcd(host, facts):
         return waits.for_person(f"{shortage} MiB more in /var/lib on {host.name}, for a copy of etcd's data", host.name)
-    if facts.units.get("containerd") != "active" or "containerd" in facts.silent_units:
+    if facts.units.get("containerd") != "active" or "containerd" in (*facts.silent_units, *facts.pending_tests):
         return waits.for_health(f"containerd on {host.name}", host.name)
     ports = join_ports(view.spec, control_plane=host.is_control_plane)
     servers = (server for server in view.serving_control_plane if server.name != host.name)

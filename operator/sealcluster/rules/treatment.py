@@ -12,7 +12,7 @@ from sealcluster.core.host_view import BOOT_TIME, HostView
 from sealcluster.core.objects import short_list
 from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, Problem, Stops
-from sealcluster.core.symptoms import REPAIRABLE, Part, Symptom
+from sealcluster.core.symptoms import ONLY_RESTARTED, REPAIRABLE, Part, Symptom
 from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
 from sealcluster.rules.commands import repair_command
@@ -70,6 +70,8 @@ def next_step(view: ClusterView, host: HostView, cause: Symptom, sick: list[str]
     assert host.facts is not None
     if cause.part in (Part.MOUNT, Part.DISK, Part.RESOLVER):  # a bad disk may not survive a reboot
         return _needs_person(host, cause, "SealCluster does not repair that")
+    if cause.part is Part.UNANSWERED:
+        return _waiting(host, cause, f"the answer to a test of {host.name}")
     symptom = next(iter(repairable(view, host)), None)
     # Drift repair starts a unit that somebody has stopped. A restarted kubelet would register a deleted Node again.
     if symptom is None or host.facts.units.get(symptom.subject) == "inactive":
@@ -103,6 +105,8 @@ def _restart(view: ClusterView, host: HostView, symptom: Symptom, sick: list[str
 
 def _interruption(view: ClusterView, host: HostView, symptom: Symptom, sick: list[str]) -> Action | Problem:
     """Return the step after a restart that has not helped."""
+    if symptom.part in ONLY_RESTARTED:
+        return _needs_person(host, symptom, "a restart has not helped")
     command = repair_command(view, host.name)
     if _age(view, host, REBUILD.name) < REPAIR_LASTS:
         return _needs_person(host, symptom, "a restart, a reboot and a rebuild were tried within 24 hours", command)

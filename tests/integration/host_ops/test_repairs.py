@@ -27,8 +27,8 @@ def write(m1, path, text, *, is_old=True):
     return file
 
 
-def heal(*units, network=False):
-    return HealHost("/rootfs", "m1", units, network, CA, "https://apiserver.cluster.local:6443", "https://127.0.0.1:1", "")
+def heal(*units, network=False, **more):
+    return HealHost("/rootfs", "m1", units, network, CA, "https://apiserver.cluster.local:6443", "https://127.0.0.1:1", "", **more)
 
 
 def with_network(m1, plugin="flannel", refusal=""):
@@ -55,7 +55,8 @@ async def test_only_the_hosts_own_fault_fails_the_test_pod(m1, plugin, refusal, 
     facts = await m1.port().facts(FactsQuery(pod=True))
     assert facts.pod_network_failure == found
     assert facts.pod_failure == ""
-    assert m1.file("/removed").exists() == (bool(found) or plugin == "calico")
+    assert m1.file("/removed").exists()
+    assert facts.has_leaked_addresses == (holder == DEAD)
 
 
 async def test_the_test_pod_has_time_of_its_own_so_that_a_slow_host_stays_reachable(m1, monkeypatch):
@@ -63,6 +64,15 @@ async def test_the_test_pod_has_time_of_its_own_so_that_a_slow_host_stays_reacha
     with_network(m1, "flannel", f"{REFUSAL}no route")
     write(m1, "/var/lib/kubelet/kubeadm-flags.env", "")
     assert (await m1.port().facts(FactsQuery(pod=True))).pod_network_failure == "no route"
+
+
+async def test_a_restart_stops_only_the_named_container_and_lets_the_tests_begin_anew(m1):
+    record, stopped = write(m1, "/run/sealcluster-tests/kube-proxy.began", "1"), m1.file("/stopped")
+    listing = f"*'ps -q --name ^kube-proxy$ '*=kube-system) echo {DEAD} ;; *' ps '*) echo {LIVING} ;;"
+    m1.box.tool("crictl", f'#!/bin/sh\ncase $* in {listing} *" stop"*) echo "$*" >>{stopped} ;; esac\n')
+    assert (await do(m1, heal(containers=("kube-proxy",)))).rc == 0
+    assert [line.split()[-1] for line in stopped.read_text().splitlines()] == [DEAD]
+    assert not record.exists()
 
 
 async def test_only_old_addresses_of_our_network_without_a_sandbox_are_freed(m1):
@@ -75,7 +85,7 @@ async def test_only_old_addresses_of_our_network_without_a_sandbox_are_freed(m1)
         write(m1, f"{networks}/cbr0/last_reserved_ip.0", "100.64.0.4"),
         write(m1, f"{networks}/podman/10.88.0.2", f"{DEAD}\r\neth0"),
     ]
-    assert (await do(m1, heal(network=True))).rc == 0
+    assert (await do(m1, heal(addresses=True))).rc == 0
     assert [file for file in (*leaked, *kept) if file.exists()] == kept
 
 

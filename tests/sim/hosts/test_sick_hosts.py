@@ -180,7 +180,7 @@ def test_a_runtime_that_is_busy_for_a_moment_causes_no_alarm():
             await asyncio.sleep(25)
             hang_runtime(sim, False)
             await asyncio.sleep(45)
-        assert any(report.view.hosts["w1"].facts.silent_units for report in reports)
+        assert any(report.view.hosts["w1"].facts.pending_tests for report in reports)
         assert all(report.ready for report in reports)
 
     simulate(cluster("m1", "w1"), scenario)

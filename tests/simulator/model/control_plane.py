@@ -207,6 +207,8 @@ class ControlPlanes:
 
     def load_balancer_backends(self, machine: Machine, address: str, port: int, now: float) -> tuple[str, ...]:
         """Backend addresses of a load balancer that runs on this machine as a static pod and serves this address."""
+        if address == "127.0.0.1" and "balancer" in machine.units.refusals:  # the kernel goes on forwarding for an lvscare that hangs
+            return ()
         texts = [text for text in self._load_balancers(machine, now) if address in text]
         return tuple(backend for text in texts for backend in _addresses(text) if backend != address)
 

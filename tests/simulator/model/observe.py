@@ -10,7 +10,7 @@ from sealcluster.core.needs import USUAL, Needs
 from sealcluster.core.network_facts import NetworkProbe, NetworkQuery
 from sealcluster.core.paths import API_SERVER_FILES, PROTECTION_MARK
 from sealcluster.core.ports import FactsQuery
-from simulator.model import certificate_texts, data_disks, etc_hosts, image_content, kubelet
+from simulator.model import certificate_texts, data_disks, etc_hosts, host_tests, image_content, kubelet
 from simulator.model.control_plane import etcd_version
 from simulator.model.expiry import rotate_kubelet_certificate
 from simulator.model.file_ops import certificate_path
@@ -19,8 +19,6 @@ from simulator.model.model import Model
 
 PROBE = 2.0
 """Seconds that the script waits for an address that does not answer at all."""
-RUNTIME_TEST = 8.0
-"""Seconds that the script waits for a runtime that hangs."""
 DATA_DIRECTORIES = ("/var/lib/kubelet", "/var/lib/containerd", "/var/lib/etcd")
 
 
@@ -38,7 +36,7 @@ def probing(model: Model, machine: Machine, query: FactsQuery) -> float:
     """Seconds that the probes take. They run side by side, and a machine that runs refuses a closed port at once."""
     now = model.now()
     silent = (model.control_planes.silent(machine, address, port, now) for address, port in _probed(machine, query))
-    return (PROBE if any(silent) else 0.0) + (RUNTIME_TEST if _runtime_hangs(machine) else 0.0)
+    return (PROBE if any(silent) else 0.0) + host_tests.waiting(machine, query)
 
 
 def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: float) -> HostFacts:
@@ -52,7 +50,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
     files = machine.managed_files() | {path: ManagedFile("", machine.files.sha256(path)) for path in unmanaged}
     probed = _network_probe(model, machine, query.network)
     refusals = _refusals(model, machine) if query.pod and machine.units.answers("containerd") else {}
-    return HostFacts(
+    facts = HostFacts(
         machine_id=machine.machine_id,
         hostname=machine.hostname,
         boot_id=machine.boot_id,
@@ -115,7 +113,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         hosts_overridden=etc_hosts.overridden(machine.hosts_text),
         units={name: machine.units.table[name].state for name in query.units if name in machine.units.table},
         unit_errors={name: unit.error for name, unit in machine.units.table.items() if unit.state in ("activating", "failed")},
-        silent_units=tuple(name for name, unit in machine.units.table.items() if unit.hangs and unit.state == "active"),
+        has_leaked_addresses=bool(refusals) and machine.units.has_leaked_addresses(),
         pod_failure=refusals.get("pod", ""),
         pod_network_failure=refusals.get("network") or refusals.get("pod", ""),
         unwritable=tuple(path for path in DATA_DIRECTORIES if path in hardware.read_only),
@@ -138,6 +136,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         etcd_divergence=machine.etcd_divergence if query.etcd else "",
         snapshots=machine.snapshots,
     )
+    return host_tests.with_test_results(facts, machine, query, now)
 
 
 def _refusals(model: Model, machine: Machine) -> dict[str, str]:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from sealcluster.core.ops import CreateAddon, HealHost, RebuildRuntime
 from simulator.model.content_ops import can_pull
 from simulator.model.execution import Execution, Failed, simulates
+from simulator.model.host_tests import balancers_of
 from simulator.model.machine import Machine
 from simulator.model.restart_ops import leave
 
@@ -17,19 +18,25 @@ class Sickness:
     """What fails, with which words, and the first step that ends it: ``restart``, ``reboot``, ``rebuild``, or ``person``."""
 
     part: str
-    """A unit, ``pod`` or ``network``."""
+    """A unit, or a key of `Units.refusals`."""
     words: str
-    """Empty for a unit that hangs."""
+    """Empty for a part that hangs."""
     cure: str
 
     def befall(self, machine: Machine, now: float) -> None:
-        """Make the machine sick."""
+        """Make the machine sick, if it has that part."""
+        if self.part == "balancer" and not balancers_of(machine):
+            return
         machine.units.sicken(self.part, self.words, self.cure, now)
 
 
 SICKNESSES = {
     "hung-runtime": Sickness("containerd", "", "restart"),
     "hung-kubelet": Sickness("kubelet", "", "restart"),
+    "hung-sandbox": Sickness("pod", "", "restart"),
+    "hung-cni-plugin": Sickness("network", "", "reboot"),
+    "hung-balancer": Sickness("balancer", "", "restart"),
+    "hung-kube-proxy": Sickness("kube-proxy", "", "restart"),
     "empty-kubeconfig": Sickness("kubelet", "invalid configuration: no configuration has been provided", "restart"),
     "damaged-runc": Sickness("pod", "fork/exec /usr/bin/runc: exec format error", "restart"),
     "leaked-addresses": Sickness("network", "no IP addresses available in range set", "restart"),
@@ -60,7 +67,13 @@ OF_PODS = {
 async def heal_host(run: Execution, op: HealHost) -> None:
     """Only what the operation names is restarted."""
     await run.spend(1.0)
-    parts = {*op.units, *(["pod"] if "containerd" in op.units else []), *(["network"] if op.network else [])}
+    helps = {
+        "pod": "containerd" in op.units,
+        "network": op.addresses if run.machine.units.has_leaked_addresses() else op.network,
+        "balancer": any(name in op.containers for name in balancers_of(run.machine)),
+    }
+    parts = {*op.units, *op.containers, *(part for part in helps if helps[part])}
+    run.machine.units.asked.clear()
     run.machine.units.cure("restart", run.now, parts)
     run.machine.units.read_edits(op.units, run.now)
 

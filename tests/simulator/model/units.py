@@ -30,7 +30,12 @@ class Units:
 
     table: dict[str, Unit] = field(default_factory=dict)
     refusals: dict[str, str] = field(default_factory=dict)
-    """Faults: containerd's words for every new ``pod``, or for its ``network``."""
+    """Faults: containerd's words for every new ``pod``, or for its ``network``. Without words it hangs, as may ``disk``, ``balancer``
+    and ``kube-proxy``."""
+    delays: dict[str, float] = field(default_factory=dict)
+    """The seconds that each slow unit, or one of those parts, needs for an answer."""
+    asked: dict[str, float] = field(default_factory=dict)
+    """When each test began that has had no answer."""
     cures: dict[str, str] = field(default_factory=dict)
     """By unit or kind of refusal: the step of a repair that ends its fault."""
     latent: dict[str, str] = field(default_factory=dict)
@@ -69,6 +74,15 @@ class Units:
     def answers(self, name: str) -> bool:
         """True if the service runs and does not hang."""
         return self.active(name) and not self.table[name].hangs
+
+    def needs(self, part: str) -> float:
+        """Seconds that a unit or another part needs for an answer. Infinity if it hangs."""
+        hangs = self.table[part].hangs if part in self.table else self.refusals.get(part) == ""
+        return float("inf") if hangs else self.delays.get(part, 0.0)
+
+    def has_leaked_addresses(self) -> bool:
+        """True if that is why pods get no network."""
+        return "no IP addresses" in self.refusals.get("network", "")
 
     def install(self, name: str) -> None:
         """Create a unit file, unless it exists."""
@@ -120,6 +134,8 @@ class Units:
 
     def booted(self, now: float) -> None:
         """Start all enabled services."""
+        self.asked.clear()
+        self.cure("restart", now, ("balancer", "kube-proxy"))
         self.cure("reboot", now)
         self.cure("restart", now, [name for name, unit in self.table.items() if unit.hangs])
         self.read_edits(self.table, now)

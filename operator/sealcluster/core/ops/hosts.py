@@ -225,13 +225,17 @@ class HealHost(Op):
     node: str
     units: Words
     network: bool
-    """Also free leaked pod addresses or, if there are none, restart the pod network's pod."""
+    """Also restart the pod network's pod."""
     ca: Certificate
     server: str
     """Certificate (PEM) and URL for the kubelet's kubeconfig."""
     other_server: str
     """URL of an API server that works without this kubelet."""
     patches: str
+    containers: Words = ()
+    """Names of containers in kube-system to restart."""
+    addresses: bool = False
+    """Also free leaked pod addresses."""
 
 
 @operation(

@@ -92,6 +92,8 @@ class FactsQuery:
     """The directory of the cluster registry's content, for `HostFacts.registry_empty`."""
     static_pods: tuple[tuple[str, int], ...] = ()
     """Name and port of the static pods to test. Manifest and container are examined only where nothing listens."""
+    proxies: tuple[tuple[str, int], ...] = ()
+    """Container name and port of kube-proxy and the load balancers, which are tested where they run. The port is 0 if there is none."""
     pod: bool = False
     """Start a sandbox and remove it again, for `HostFacts.pod_failure`."""
     etcd: bool = False

@@ -1,7 +1,30 @@
 # Tests the parts of a joined host, and collects the words of those that fail. Logs are read only after a failed test.
-# Uses: manifest_copies test_pod
+# Uses: manifest_copies test_pod timed_tests
 
-# listens <port>: is it among the hexadecimal ports in $listening?
+# Seconds for which a process may be silent. A Node and the liveness probes of kubeadm get about as long.
+process_patience=60
+
+# Any answer at the port $0 will do: a component calls itself unhealthy for causes that lie elsewhere, too.
+# shellcheck disable=SC2016 # the inner shell expands them
+ask_health='trap "" PIPE; exec 3<>"/dev/tcp/127.0.0.1/$0" && printf "GET /healthz HTTP/1.0\r\n\r\n" >&3 && read -r _ <&3; true'
+
+# Ends once fewer connections wait at the hexadecimal port $0, by the tables in $1. The kernel completes connections for a process that hangs,
+# and a proxy without backends still accepts them. So only this queue tells the two apart.
+# shellcheck disable=SC2016 # the inner shell expands them
+await_accept='before=0
+while :; do
+	queued=0
+	for queue in $(sed -n "s/.*:$0 0*:0000 0A [0-9A-F]*:\([0-9A-F]*\) .*/\1/p" "$1/tcp" "$1/tcp6"); do queued=$((queued + 0x$queue)); done
+	[ "$queued" -gt 0 ] && [ "$queued" -ge "$before" ] || exit 0
+	before=$queued
+	sleep 1
+done'
+
+# Ends once the process $0 is neither stopped nor blocked in the kernel.
+# shellcheck disable=SC2016 # the inner shell expands them
+await_running='while grep -q "^State:.[TtD]" "/proc/$0/status"; do sleep 1; done'
+
+# listens <port>: is it among the hexadecimal ports in $listening? With a + after it: do connections wait there?
 listens() {
 	case $listening in
 	*"$1"*) return 0 ;;
@@ -16,30 +39,33 @@ test_disks() {
 	done
 	[ -e "$S/owner" ] || return 0
 	# After an error, XFS and newer versions of ext4 refuse writes but stay mounted as writable. This opens a file and writes nothing.
-	case $(LC_ALL=C exec timeout 3 dd if=/dev/null of="$S/owner" conv=nocreat,notrunc 2>&1) in
-	*'Read-only file system'* | *'Input/output error'*) echo /var/lib/sealcluster ;;
-	esac
+	set -- dd if=/dev/null of="$S/owner" conv=nocreat,notrunc
+	# No signal ends a process that waits for a disk, so only its reader has a time limit.
+	if [ ! -s "$test_records/disk.began" ] && said=$( (LC_ALL=C exec "$@" 2>&1 3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&- &) | timeout 3 cat); then
+		code=0
+		report_at_once disk "$request_timeout"
+	else
+		test_patiently disk "$request_timeout" env LC_ALL=C "$@"
+	fi
 }
 
-# containerd stays up without its CRI plugin, as with a damaged database. A crictl that does not fit the runtime gets the same answer, so the log decides.
+# Sets `runtime_silent` if further requests would be in vain.
 test_runtime() {
 	[ -S "$R/run/containerd/containerd.sock" ] || return 0
-	said=$(cri 7 pods -q --latest 2>&1)
-	case "$? $said" in
-	'124 '* | *'code = DeadlineExceeded'* | *'code = Unavailable'* | *'server is not initialized'*) ;;
+	test_quickly_first containerd "$request_timeout" crictl -r "$cri_endpoint" -i "$cri_endpoint" -t "$((request_timeout + 5))s" pods -q --latest
+	case "$code $said" in
 	*'code = Unimplemented'*)
 		said=$(timeout 3 journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$(systemctl show -p InvocationID --value containerd.service)" |
 			grep -m 1 'failed to load plugin.*\.cri') || return 0
 		section unit-log containerd
 		printf '%s\n' "$said"
 		;;
+	' '* | '124 '* | '137 '* | *'code = DeadlineExceeded'* | *'code = Unavailable'* | *'server is not initialized'*) ;;
 	*) return 0 ;;
 	esac
 	runtime_silent=1
-	section silent containerd
 }
 
-# Any answer at its health port will do: a kubelet calls itself unhealthy for causes that lie elsewhere, too.
 test_kubelet() {
 	[ -s "$R/var/lib/kubelet/config.yaml" ] || return 0
 	while read -r key value; do
@@ -49,8 +75,50 @@ test_kubelet() {
 	/*) [ -r "$R$resolver" ] || grep -q -e --resolv-conf "$R/var/lib/kubelet/kubeadm-flags.env" || { section missing-resolver && echo "$resolver"; } ;;
 	esac
 	listens 2808 || return 0
-	timeout 5 bash -c 'exec 3<>/dev/tcp/127.0.0.1/10248 && printf "GET /healthz HTTP/1.0\r\n\r\n" >&3 && read -r _ <&3'
-	[ $? != 124 ] || section silent kubelet
+	test_quickly_first kubelet "$process_patience" bash -c "$ask_health" 10248
+}
+
+# test_accepting <name> <hexadecimal port>: the kubelet's probes keep connecting, so a process that hangs soon has a queue.
+test_accepting() {
+	if listens "$2+"; then
+		test_patiently "$1" "$process_patience" sh -c "$await_accept" "$2" "$R/proc/net"
+	else
+		forget_test "$1"
+	fi
+}
+
+# test_running <name> <process>: for one that has no port.
+test_running() {
+	read -r _ _ state _ <"/proc/$2/stat" || state=''
+	case $state in
+	[TtD]) test_patiently "$1" "$process_patience" sh -c "$await_running" "$2" ;;
+	*) forget_test "$1" ;;
+	esac
+}
+
+# find_process <name of a container in kube-system>: sets `process`, if it runs.
+find_process() {
+	task=$(exec grep -l -s "\"io.kubernetes.cri.container-name\":\"$1\".*\"io.kubernetes.cri.sandbox-namespace\":\"kube-system\"" \
+		"$R"/run/containerd/io.containerd.runtime.v2.task/k8s.io/*/config.json)
+	process=''
+	[ -z "$task" ] || read -r process <"${task%%/config.json*}/init.pid"
+	number "$process"
+}
+
+# test_proxies <lines with name and hexadecimal port>. Nobody else connects to kube-proxy, so it is asked.
+test_proxies() {
+	printf '%s\n' "$1" | while read -r name port; do
+		[ "$name" = kube-proxy ] || [ -f "$R/etc/kubernetes/manifests/$name.yaml" ] || continue
+		if ! find_process "$name"; then
+			forget_test "$name"
+		elif ! listens "$port"; then
+			test_running "$name" "$process"
+		elif [ "$name" = kube-proxy ]; then
+			test_quickly_first "$name" "$process_patience" bash -c "$ask_health" "$((0x$port))"
+		else
+			test_accepting "$name" "$port"
+		fi
+	done
 }
 
 # test_units <their states> <unit>...
@@ -79,7 +147,10 @@ show_unit_log() {
 # test_static_pods <lines with name and hexadecimal port>
 test_static_pods() {
 	printf '%s\n' "$1" | while read -r name port; do
-		[ -f "$R/etc/kubernetes/manifests/$name.yaml" ] && ! listens "$port" || continue
+		[ -f "$R/etc/kubernetes/manifests/$name.yaml" ] || continue
+		# Without a quorum, a starting etcd accepts no client. It does answer its probes, at port 2381.
+		if [ "$name" = etcd ]; then test_accepting etcd 094D; else test_accepting "$name" "$port"; fi
+		! listens "$port" || continue
 		if manifest_is_damaged "$name.yaml"; then
 			section damaged-manifest "$name.yaml"
 		elif [ -z "${runtime_silent:-}" ]; then

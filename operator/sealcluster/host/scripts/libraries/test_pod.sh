@@ -1,27 +1,27 @@
 # Tests whether a pod can start: containerd starts a sandbox from its own pause image, which is removed at once. The API server never sees it.
-# Uses: pod_sandboxes
+# Uses: pod_sandboxes timed_tests
+cri_endpoint=unix://$R/run/containerd/containerd.sock
 
 # cri <seconds> <argument>...: asks containerd itself, whatever crictl's configuration names.
 cri() {
-	limit=$1 endpoint=unix://$R/run/containerd/containerd.sock
+	limit=$1
 	shift
-	timeout $((limit + 1)) crictl -r "$endpoint" -i "$endpoint" -t "${limit}s" "$@"
+	timeout $((limit + 1)) crictl -r "$cri_endpoint" -i "$cri_endpoint" -t "${limit}s" "$@"
 }
 
-# start_sandbox <0: with a network of its own; 2: in the host's>: prints containerd's refusal. The kubelet removes a sandbox that is left behind.
-start_sandbox() {
+# Its arguments: endpoint, seconds, configuration. It prints containerd's refusal. The kubelet removes a sandbox that is left behind.
+# shellcheck disable=SC2016 # the inner shell expands them
+run_sandbox='said=$(echo "$2" | crictl -r "$0" -i "$0" -t "$1s" runp -T "$1s" /dev/stdin 2>&1) || { printf "%s\n" "$said"; exit 1; }
+timeout 31 crictl -r "$0" -i "$0" -t 30s rmp -f "${said##*[!0-9a-f]}" >/dev/null 2>&1
+exit 0'
+
+# test_sandbox <name of the test> <0: with a network of its own; 2: in the host's>. For a sandbox, the kubelet and crictl double their limits.
+# The request stays open five times as long as the kubelet's: the plugins of a cancelled one go on waiting, and later take an address for nobody.
+test_sandbox() {
 	read -r uid </proc/sys/kernel/random/uuid
-	said=$(printf '{"metadata": {"name": "sealcluster-test", "namespace": "kube-system", "uid": "%s"}, "dns_config": {"servers": ["127.0.0.1"]},
-		"linux": {"cgroup_parent": "system.slice", "security_context": {"namespace_options": {"network": %s}}}}' "$uid" "$1" |
-		cri 13 runp -T 12s /dev/stdin 2>&1) && cri 4 rmp -f "${said##*[!0-9a-f]}" >/dev/null 2>&1
-	# A crictl that fails by itself, a plugin's policy, and pods that need all addresses are no faults of the host.
-	case $said in
-	*' NRI '*) return 0 ;;
-	*'no IP addresses available'*) [ -n "$(leaked_addresses)" ] || return 0 ;;
-	*'run pod sandbox: rpc error'*) ;;
-	*) return 0 ;;
-	esac
-	printf '%s\n' "${said##*run pod sandbox: rpc error: }"
+	sandbox='{"metadata": {"name": "sealcluster-test", "namespace": "kube-system", "uid": "'$uid'"}, "dns_config": {"servers": ["127.0.0.1"]},
+		"linux": {"cgroup_parent": "system.slice", "security_context": {"namespace_options": {"network": '$2'}}}}'
+	await_test "$1" "$POD_WAIT" "$((2 * request_timeout))" sh -c "$run_sandbox" "$cri_endpoint" "$((5 * request_timeout))" "$sandbox"
 }
 
 # can_test_network: does the pod network serve a sandbox that has no Pod? Calico, Cilium and Multus look each one up in the API.
@@ -39,23 +39,34 @@ can_test_network() {
 
 # A runtime that starts nothing also keeps the network's own pod from running, so it is the cause if both fail.
 test_pod() {
-	of_network=''
 	if can_test_network; then
-		of_network=$(start_sandbox 0)
-		[ -n "$of_network" ] || return 0
+		test_sandbox pod-network 0
+		[ "$code" != 0 ] || return 0
+		[ -n "$code" ] || show_cni_processes
+		section leaked-addresses
+		leaked_addresses | head -n 1
 	fi
-	section pod-failure
-	start_sandbox 2
-	section pod-network-failure
-	printf '%s\n' "$of_network"
+	test_sandbox pod 2
 }
 
-# Prints the files with which host-local reserves an address for a sandbox that containerd does not have. One that is starting is not listed yet.
+# Prints the name of each running CNI plugin. If it waits for a lock, the holder's process ID and name follow.
+show_cni_processes() {
+	section cni-processes
+	timeout 2 find /proc/[0-9]*/exe -maxdepth 0 -lname "$R/*/cni/*" | head -n 30 | while IFS=/ read -r _ _ process _; do
+		read -r plugin <"/proc/$process/comm" || continue
+		holder=$(awk -v waiter="$process" '$2 != "->" { holder = $5 } $2 == "->" && $6 == waiter { print holder; exit }' /proc/locks)
+		[ -n "$holder" ] && read -r holder_name <"/proc/$holder/comm" || holder_name=''
+		printf '%s %s %s\n' "$plugin" "$holder" "$holder_name"
+	done
+}
+
+# Prints the files with which host-local reserves an address for a sandbox that containerd does not have. One that is starting is not listed yet,
+# so the kubelet must have given up on it.
 leaked_addresses() {
 	find_cni_configuration
 	network=$(tr -d ' \t\r\n' <"$configuration" | grep -o '"name":"[A-Za-z0-9][A-Za-z0-9._-]*"' | head -n 1 | cut -d '"' -f 4)
 	[ -n "$network" ] && sandboxes=$(cri 4 pods -q) || return 0
-	find "$R/var/lib/cni/networks/$network" -maxdepth 1 -type f -name '[0-9a-f]*[.:]*' -mmin +1 | while read -r reservation; do
+	find "$R/var/lib/cni/networks/$network" -maxdepth 1 -type f -name '[0-9a-f]*[.:]*' -mmin "+$((request_timeout / 30 + 1))" | while read -r reservation; do
 		IFS= read -r holder <"$reservation"
 		holder=${holder%%[!0-9a-f]*}
 		case $sandboxes in

@@ -1,6 +1,6 @@
 # Restores what is ours and is damaged, frees leaked pod addresses, and restarts what has failed its test. Running pods go on.
 # Uses: kubeadm test_pod
-# Inputs: root node units network server other_server patches in/ca
+# Inputs: root node units containers addresses network server other_server patches in/ca
 
 # set_aside <file>: keeps a damaged file for whoever looks for the cause.
 set_aside() {
@@ -101,11 +101,26 @@ for unit in $units; do
 	timeout 60 systemctl restart "$unit.service" || printf '%s does not start; the next test tells why\n' "$unit"
 done
 
-[ -n "$network" ] || exit 0
-leaked_addresses >in/leaked 2>/dev/null
-if [ -s in/leaked ]; then
+# The kubelet starts a stopped container again, and needs no API server for that.
+for name in $containers; do
+	printf 'restarting %s\n' "$name"
+	running=$(cri 60 ps -q --name "^$name\$" --label io.kubernetes.pod.namespace=kube-system) || fail "restarting $name: containerd does not list it"
+	for container in $running; do
+		cri 60 stop --timeout 2 "$container" || fail "restarting $name: containerd does not stop it"
+	done
+done
+
+if [ -n "$addresses" ]; then
+	# They are listed again, because a new pod may have got one since the observation.
+	read_request_timeout
+	leaked_addresses >in/leaked 2>/dev/null
 	printf 'freeing %s leaked pod addresses\n' "$(wc -l <in/leaked)"
-	xargs rm -f <in/leaked
-else
+	xargs rm -f <in/leaked || exit
+fi
+
+if [ -n "$network" ]; then
 	for pod in $(sandboxes_that_mount /etc/cni/net.d); do cri 60 stopp "$pod" || exit; done
 fi
+
+# A test that began before the repair says nothing about it.
+rm -rf "$test_records"

@@ -1,8 +1,8 @@
-# Gathers facts about the host; leaves nothing changed. FILES are relative to /, and each WANT_ is 1 or empty.
+# Gathers facts about the host; changes only the records of its tests. FILES are relative to /, and each WANT_ is 1 or empty.
 # Uses: base etcd shutdown firewall_state network_probe
 # Inputs: R N UNITS FILES DIRECTORIES PROBE NETWORK PORTS TOOLS MODULES WRITABLE WANT_ADDRESS WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
 # Uses: health mounts
-# Inputs: STATIC_PODS REGISTRY WANT_POD
+# Inputs: STATIC_PODS PROXIES REGISTRY WANT_POD POD_WAIT
 # Uses: image_content
 # Inputs: IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
 section date
@@ -48,8 +48,9 @@ if command -v ip >/dev/null 2>&1; then
 else
 	awk '/32 host LOCAL/ { print "fib", last } { last = $2 }' /proc/net/fib_trie
 fi
+# A + marks a port at which connections wait to be accepted.
 section listening
-listening=$(exec awk '$4 == "0A" { n = split($2, a, ":"); print a[n] }' "$R/proc/net/tcp" "$R/proc/net/tcp6" 2>/dev/null)
+listening=$(exec awk '$4 == "0A" { n = split($2, a, ":"); print a[n] ($5 ~ /:0*[1-9A-F]/ ? "+" : "") }' "$R/proc/net/tcp" "$R/proc/net/tcp6" 2>/dev/null)
 printf '%s\n' "$listening"
 section resolv
 # With systemd-resolved, the first file only names a local stub. kubelet gives pods the second one.
@@ -199,6 +200,7 @@ if [ $# -gt 0 ] && [ -d "$R/run/systemd/system" ]; then
 	printf '%s\n' "$*" "$states"
 fi
 
+read_request_timeout
 test_disks 2>/dev/null
 # Until kubeadm has set up the kubelet, it fails by design. A join watches the static pods itself.
 [ -e "$R/var/lib/kubelet/kubeadm-flags.env" ] && is_node=1 || is_node=''
@@ -207,6 +209,7 @@ if [ -n "$is_node" ]; then
 	test_units "$states" "$@"
 	test_runtime
 	test_kubelet
+	[ -z "$PROXIES" ] || test_proxies "$PROXIES"
 	[ -z "$WANT_POD" ] || [ -n "${runtime_silent:-}" ] || test_pod
 	[ -z "$STATIC_PODS" ] || test_static_pods "$STATIC_PODS"
 fi 2>/dev/null

@@ -1,0 +1,176 @@
+"""The real script's tests of parts that are slow or hang. Time passes by moving the recorded start of a test."""
+
+import fcntl
+import json
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import time
+
+import pytest
+
+from sealcluster.core.ports import FactsQuery
+from sealcluster.core.symptoms import Part, symptoms
+from sealcluster.host.facts import facts_script, parse_facts
+from sshkit.sandbox import Sandbox, wait_for
+
+POD = FactsQuery(pod=True)
+HAPROXY, LVSCARE = "kube-sealcluster-haproxy", "kube-sealos-lvscare"
+
+
+class Host(Sandbox):
+    """A joined host whose stand-ins hang as long as the test holds the lock on `gate`."""
+
+    def write(self, path, text=""):
+        file = self.root / path
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(text)
+        return file
+
+    def symptoms(self, query):
+        script = facts_script(self.layout, query, "n0n").encode()
+        done = subprocess.run(["sh"], input=script, env={"PATH": self.layout.path}, capture_output=True, timeout=50, check=True)
+        return list(symptoms(parse_facts(done.stdout, "n0n", query, time.time(), time.time())))
+
+    def parts(self, query):
+        return [symptom.part for symptom in self.symptoms(query)]
+
+    def age(self, test, seconds):
+        record = self.root / f"run/sealcluster-tests/{test}.began"
+        wait_for(lambda: time.clock_gettime(time.CLOCK_BOOTTIME) > seconds + 1, "the machine to be that old", seconds + 5)
+        record.write_text(f"{max(0, float(record.read_text()) - seconds):.2f}\n")
+
+    def release(self, test):
+        fcntl.flock(self.gate, fcntl.LOCK_UN)
+        subprocess.run(["flock", "-w", "30", self.root / f"run/sealcluster-tests/{test}.lock", "true"], check=True)
+
+    def run_container(self, name, process):
+        notes = {"io.kubernetes.cri.container-name": name, "io.kubernetes.cri.sandbox-namespace": "kube-system"}
+        task = "run/containerd/io.containerd.runtime.v2.task/k8s.io/c1"
+        self.write(f"{task}/config.json", json.dumps({"annotations": notes}, separators=(",", ":")))
+        self.write(f"{task}/init.pid", str(process))
+        self.write(f"etc/kubernetes/manifests/{name}.yaml")
+
+    def hang_sandboxes(self, pattern):
+        self.write("etc/cni/net.d/10-pods.conflist", '{"name": "cbr0", "plugins": [{"type": "flannel"}]}')
+        plugin = shutil.copy(shutil.which("flock"), self.write("opt/cni/bin/host-local"))
+        calls = self.write("calls")
+        hanging = f"echo start >>{calls}; {plugin} {self.gate.name} true; echo abc"
+        starting = f"if grep -q '{pattern}'; then {hanging}; else echo def; fi"
+        self.tool("crictl", f"#!/bin/sh\ncase $* in *runp*) {starting} ;; *rmp*abc) echo remove >>{calls} ;; esac\n")
+        return calls
+
+
+@pytest.fixture
+def host(tmp_path, monkeypatch):
+    monkeypatch.setattr("sealcluster.host.facts.POD_WAIT", 2)
+    made = Host(tmp_path)
+    made.write("var/lib/kubelet/kubeadm-flags.env")
+    with (tmp_path / "gate").open("w") as made.gate:
+        fcntl.flock(made.gate, fcntl.LOCK_EX)
+        yield made
+
+
+def test_a_slow_sandbox_is_started_once_passes_late_and_is_removed(host):
+    calls = host.hang_sandboxes('"network": 0')
+    for _ in range(2):
+        assert set(host.parts(POD)) == {Part.UNANSWERED}
+    host.release("pod-network")
+    assert host.parts(POD) == []
+    assert calls.read_text().split() == ["start", "remove"]
+    host.parts(POD)
+    host.release("pod-network")
+    assert calls.read_text().split() == ["start", "remove"] * 2
+
+
+@pytest.mark.parametrize(("setting", "patience"), [("0s", 240), pytest.param("1m5s", 130, marks=pytest.mark.thorough)])
+def test_a_hung_plugin_fails_when_the_kubelet_gives_up_and_is_named_with_the_holder_of_its_lock(host, setting, patience):
+    (host.root / "proc/net").unlink()  # no kubelet of this machine is asked
+    host.write("var/lib/kubelet/config.yaml", f"runtimeRequestTimeout: {setting}\n")
+    host.hang_sandboxes('"network": 0')
+    host.parts(POD)
+    host.age("pod-network", patience - 60)
+    assert set(host.parts(POD)) == {Part.UNANSWERED}
+    host.age("pod-network", 60)
+    cause = host.symptoms(POD)[0]
+    assert cause.part is Part.POD_NETWORK
+    assert f"no answer in {patience} s: the CNI plugin host-local waits for a lock that " in cause.text
+    assert f"(process {os.getpid()})" in cause.text
+
+
+@pytest.mark.thorough
+def test_containerd_is_the_cause_if_every_sandbox_hangs(host):
+    host.hang_sandboxes("network")
+    assert host.parts(POD) == [Part.UNANSWERED] * 2
+    host.age("pod", 240)
+    host.age("pod-network", 240)
+    assert host.parts(POD) == [Part.POD, Part.POD_NETWORK]
+
+
+@pytest.mark.thorough
+def test_a_hung_sandbox_does_not_pass_where_no_record_can_be_written(host):
+    host.write("run/sealcluster-tests")
+    host.hang_sandboxes('"network": 0')
+    assert set(host.parts(POD)) == {Part.UNANSWERED}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("tool", "test", "part"), [("crictl", "containerd", Part.UNIT), ("dd", "disk", Part.DISK)])
+def test_containerd_and_the_disk_get_two_minutes(host, monkeypatch, tool, test, part):
+    host.write("var/lib/sealcluster/owner", "c1 m1\n")
+    host.write("etc/systemd/system/containerd.service")
+    (host.units / "state-containerd.service").write_text("active")
+    monkeypatch.chdir(host.write("run/containerd/other").parent)  # the whole path is too long for a socket
+    with socket.socket(socket.AF_UNIX) as runtime:
+        runtime.bind("containerd.sock")
+    host.tool("crictl", "#!/bin/sh\n")
+    deaf = "trap '' TERM" if tool == "dd" else ""
+    host.tool(tool, f"#!/bin/sh\n{deaf}\nexec flock {host.gate.name} true\n")
+    assert host.parts(FactsQuery()) == [Part.UNANSWERED]
+    host.age(test, 120)
+    assert host.parts(FactsQuery()) == [part]
+    host.release(test)
+    assert host.parts(FactsQuery()) == []
+
+
+@pytest.mark.parametrize(
+    ("name", "part"), [(HAPROXY, Part.PROXY), pytest.param("kube-apiserver", Part.STATIC_POD, marks=pytest.mark.thorough)]
+)
+def test_a_server_hangs_if_it_accepts_nothing_but_not_if_it_only_has_nothing_to_say(host, name, part):
+    host.run_container(name, os.getpid())
+    with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()):
+        query = FactsQuery(**{"proxies" if part is Part.PROXY else "static_pods": ((name, server.getsockname()[1]),)})
+        assert host.parts(query) == [Part.UNANSWERED]
+        host.age(name, 60)
+        assert host.parts(query) == [part]
+        with server.accept()[0]:
+            assert host.parts(query) == []
+
+
+@pytest.mark.thorough
+def test_only_a_silent_kube_proxy_counts_and_no_other_process_at_its_port(host):
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        query = FactsQuery(proxies=(("kube-proxy", server.getsockname()[1]),))
+        assert host.parts(query) == []
+        host.run_container("kube-proxy", os.getpid())
+        assert host.parts(query) == [Part.UNANSWERED]
+        host.age("kube-proxy", 60)
+        assert [symptom.text for symptom in host.symptoms(query)] == ["kube-proxy runs but does not answer"]
+
+
+@pytest.mark.thorough
+def test_a_stopped_lvscare_hangs(host):
+    query = FactsQuery(proxies=((LVSCARE, 0),))
+    with subprocess.Popen(["sleep", "600"]) as lvscare:
+        try:
+            host.run_container(LVSCARE, lvscare.pid)
+            assert host.parts(query) == []
+            lvscare.send_signal(signal.SIGSTOP)
+            assert host.parts(query) == [Part.UNANSWERED]
+            host.age(LVSCARE, 60)
+            assert host.parts(query) == [Part.PROXY]
+        finally:
+            lvscare.kill()
+    assert host.parts(query) == []
