@@ -1,5 +1,6 @@
 # Finds what another tool has installed on an adopted host, removes it, and puts it back.
 # shellcheck disable=SC2034 # inspect.sh reads it too
+# Uses: flush
 foreign_timers='k8s-certs-renew.timer backup-etcd.timer'
 foreign_unit_directories='/etc/systemd/system /usr/local/lib/systemd/system /usr/lib/systemd/system'
 
@@ -58,6 +59,13 @@ remove_former() {
 	[ ! -e "$R$1" ] || { keep_former "$1" && rm "$R$1" && note_removal "$1"; }
 }
 
+# Flushes the file systems on which an installation has files.
+flush_installation() {
+	for flushed in /etc /usr/bin /usr/local/bin /usr/lib /lib /opt/cni/bin /var/lib/kubelet /var/lib/sealcluster; do
+		[ ! -d "$R$flushed" ] || sync -f "$R$flushed" || return 1
+	done
+}
+
 # Leaves the host as an image's scripts expect a new one, apart from what its Node needs: data, keys, and the administrator's own settings.
 # Packages and other services stay until the host works, so that `return_to_former` can undo all of this.
 set_former_aside() {
@@ -70,7 +78,7 @@ set_former_aside() {
 	former_files >in/former || return 1
 	while IFS= read -r path; do remove_former "$path" || return 1; done <in/former
 	[ ! -e "$R$flags" ] || sed -i 's/ *--image-service-endpoint=[^ "]*//' "$R$flags" || return 1
-	touch "$S/former/done" && sync
+	touch "$S/former/done" && flush_installation
 }
 
 # return_to_former <directory of the image's scripts>: removes what they have installed, and puts the former files back.
@@ -81,7 +89,7 @@ return_to_former() {
 	(cd "$S/former" && find . -mindepth 2 ! -type d) | while IFS= read -r path; do
 		path=${path#.}
 		mkdir -p "$R${path%/*}" && cp -a "$S/former$path" "$R$path.new" && mv -f "$R$path.new" "$R$path" || exit 1
-	done && sync || return 1
+	done && flush_installation || return 1
 	rm -rf "$S/former"
 	systemctl daemon-reload && systemctl reenable -q containerd.service kubelet.service && systemctl restart containerd.service
 }

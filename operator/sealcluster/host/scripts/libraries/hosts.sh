@@ -1,4 +1,5 @@
 # Functions that edit /etc/hosts.
+# Uses: flush
 
 
 # render_hosts <file> <names> [<earlier file>]: writes in/hosts: <file> with in/block between our markers. Lines whose names are all in

@@ -1,6 +1,7 @@
 # The journal and the list of managed files, written under the host's lock (descriptor 8). Variables: step digest attempt flush.
 # Entries of repeatable steps are not flushed to disk one by one: if a power loss removes them, the step runs again. The next flushed
 # entry writes them to disk too.
+# Uses: flush
 journal_max=131072
 
 # take_lock [seconds]: takes the host's lock. `command` keeps a failing exec (a read-only file system) from ending the script.

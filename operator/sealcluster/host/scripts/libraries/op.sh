@@ -2,7 +2,7 @@
 # Besides its own inputs, each has the variables R, N and S (see base.sh), d (the job directory), and those of journal.sh.
 # Exit codes: 66 an input is missing, 69 a service or tool is unavailable, 73 a file cannot be made, 75 a lock is held,
 # 77 the host belongs to another cluster.
-# Uses: proxy
+# Uses: flush proxy
 umask 022
 
 bypass_proxy "$R"
@@ -57,7 +57,7 @@ keep_replaced_key() {
 
 move_into_place() {
 	[ -s in/moves ] || return 0
-	xargs -d '\n' sync <in/written || return 1
+	sync_listed -d '\n' <in/written || return 1
 	while read -r number target; do
 		keep_replaced_key "$target" || return 1
 		mv -f "${target%/*}/.sealcluster.$$.$number" "$target" || return 1
@@ -100,7 +100,7 @@ unpack_ahead() {
 
 # flush_tree <directory>: flushes its files to disk. Unlike a plain `sync` it does not wait for other data.
 flush_tree() {
-	find "$1" \( -type f -o -type d \) -print0 | xargs -0 -r sync
+	find "$1" \( -type f -o -type d \) -print0 | sync_listed -0
 }
 
 delete_parts() {

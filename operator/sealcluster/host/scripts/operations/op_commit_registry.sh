@@ -20,7 +20,7 @@ place_temporary() {
 }
 
 flush_disk() {
-	sync -f "$tree" 2>/dev/null || sync
+	sync -f "$tree"
 }
 
 verify_store || fail "verifying the part store: the disk may be full"
