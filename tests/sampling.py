@@ -1,7 +1,7 @@
 """Splits the tests into two tiers: the sample, which `make test` and a bare `pytest` run, and the rest, which `make test-merge` adds.
 
 The sample leaves out tests with needs (see `needs.py`), tests marked `thorough`, and all but the first scenario of each file that is in
-`tests/sim` or marked `scenarios`. It is the same for every user, machine and commit.
+`tests/sim` or marked `scenarios`. Tests marked `cheap` do not count as scenarios. The sample is the same for every user, machine and commit.
 
 With `--part`, a fifth of each sweep over crash points or seeds runs. The rest then also has only a fifth of the `thorough` tests and of
 the files with the lab's own tests.
@@ -74,11 +74,19 @@ def sample(items: list[pytest.Item]):
     """Yield for each test, in order, whether it is in the sample."""
     seen = set()
     for item in items:
-        is_cheap = item.get_closest_marker("thorough") is None and not needs.of(item)
-        sampled = is_cheap and item.path not in seen
-        if sampled and (SIMULATIONS in item.path.parents or item.get_closest_marker("scenarios")):
+        if item.get_closest_marker("thorough") or needs.of(item):
+            yield False
+        elif _is_scenario(item):
+            yield item.path not in seen
             seen.add(item.path)
-        yield sampled
+        else:
+            yield True
+
+
+def _is_scenario(item):
+    if item.get_closest_marker("cheap"):
+        return False
+    return SIMULATIONS in item.path.parents or item.get_closest_marker("scenarios") is not None
 
 
 def _is_in_this_part(item):

@@ -15,6 +15,8 @@ from simulator.model.catalog import application
 from simulator.model.images import CNI, ROOTFS
 from simulator.model.machine import Login, Machine
 
+pytestmark = pytest.mark.cheap  # all tests judge one scenario
+
 CRD = Path(__file__).parents[3] / "crds" / "sealclusters.sealcluster.io.yaml"
 TALKATIVE, FIXED = "registry.example/talkative:v1", "registry.example/talkative:v2"
 SSH = {"user": "ops", "credentialsSecretRef": {"name": "ssh"}, "hostKeys": {"policy": "TrustOnFirstUse"}}

@@ -17,6 +17,8 @@ from simulator import clock, specs
 from simulator.fake_api.errors import StatusError
 from simulator.fake_kube import FakeKube
 
+pytestmark = pytest.mark.cheap
+
 CRD = Path(__file__).parents[3] / "crds" / "sealclusters.sealcluster.io.yaml"
 NUMBERS = count()
 

@@ -30,6 +30,7 @@ def told(directory, scenario):
     return kept["found"]
 
 
+@pytest.mark.cheap
 def test_there_are_recorded_releases():
     assert {path.name for path in CLUSTERS} >= {"one-machine", "highly-available"}
 

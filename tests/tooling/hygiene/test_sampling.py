@@ -37,7 +37,9 @@ class Item:
 
 ITEMS = [
     Item("sim/test_a.py::slow", "thorough"),
+    Item("sim/test_a.py::before", "cheap"),
     Item("sim/test_a.py::first"),
+    Item("sim/test_a.py::after", "cheap"),
     Item("sim/test_a.py::second"),
     Item("sim/test_a.py::stored", "thorough regression"),
     Item("sim/test_a.py::listed", "thorough", ("seed",)),
@@ -67,7 +69,7 @@ def chosen(monkeypatch):
 
 @pytest.mark.parametrize("part", [None, 0, 7])
 def test_the_sample_has_the_first_scenario_of_each_file_and_every_unit_test(chosen, part):
-    assert chosen("sample", part) == {"first", "table[1]", "table[2]", "first command", "script"}
+    assert chosen("sample", part) == {"before", "first", "after", "table[1]", "table[2]", "first command", "script"}
 
 
 def test_the_rest_is_what_the_sample_left_out(chosen):

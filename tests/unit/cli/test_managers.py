@@ -206,6 +206,7 @@ WITHOUT_A_MANAGER = {"adopt", "convert", "help", "image", "recover", "schema", "
 UNTIL_INTERRUPTED = {"proxy", "ui"}
 
 
+@pytest.mark.cheap
 def test_the_table_has_every_command():
     listed = {line.split()[0] for line, *_ in TABLE}
     assert listed | WITHOUT_A_MANAGER | UNTIL_INTERRUPTED == set(typer.main.get_command(app).commands)
