@@ -105,6 +105,16 @@ async def test_the_file_that_the_kubelet_gives_to_pods_must_exist(m1, setting, i
     assert await said(m1) == ([f"the kubelet starts no pod without {setting}, which is missing"] if is_missing else [])
 
 
+async def test_a_kubelet_that_answers_at_its_health_port_has_no_symptom(m1):
+    m1.file("/proc/net").unlink()
+    write(m1, "/proc/net/tcp", "0: 0100007F:2808 00000000:0000 0A 00000000:00000000\n")
+    write(m1, "/var/lib/kubelet/config.yaml", "port: 1\n")
+    set_unit(m1, "kubelet", "active")
+    m1.box.tool("bash", f'#!/bin/sh\necho "$*" >>{m1.file("/asked")}\n')  # so no kubelet of this machine is asked
+    assert await said(m1) == []
+    assert "10248" in m1.file("/asked").read_text()
+
+
 @pytest.mark.privileged
 async def test_a_disk_that_has_become_read_only_is_named(m1):
     with small_disk(m1.file("/var/lib"), "3m") as disk:

@@ -51,6 +51,7 @@ def test_after_the_state_directory_is_lost_the_cluster_is_managed_as_it_is(cli, 
     assert done.code == 0, done.err
     assert "a backup of default from 2027-01-15T08:00:00Z" in done.err
     assert "sealcluster retry default --key FILE" in done.err
+    assert records_of(cli).state.from_backup  # so they are not trusted before the hosts have confirmed them
     assert cli("retry", "default", "--password-file", str(cli.password)).err.splitlines()[-2].endswith("(nothing to do)")
     new = {key[1] for key in cli.environment.model.ledger.starts if key not in started}
     assert new <= {"fence", "safeguards"}, new  # the timer knows its manager
