@@ -9,6 +9,8 @@ SHELL := /bin/bash
 
 # Distributions optimise their Python. It runs the simulations a fifth faster than a default build, such as pyenv's.
 PYTHON ?= $(shell /usr/bin/python3 hack/check_python.py 2>/dev/null && echo /usr/bin/python3 || echo python3)
+CHECK_PYTHON = command -v $(PYTHON) >/dev/null || { echo "python3 (3.11 or newer) is missing: apt-get install python3 python3-venv"; exit 1; }; \
+	$(PYTHON) hack/check_python.py
 VENV := .venv
 BIN := $(VENV)/bin
 INSTALLED := $(VENV)/.stamp
@@ -34,8 +36,7 @@ help: ## show the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*##/\t/' | expand -t 18
 
 $(INSTALLED): requirements-dev.txt pyproject.toml
-	@command -v $(PYTHON) >/dev/null || { echo "python3 (3.11 or newer) is missing: apt-get install python3 python3-venv"; exit 1; }
-	@$(PYTHON) hack/check_python.py
+	@$(CHECK_PYTHON)
 	@echo "making the virtual environment $(VENV) (about a minute)"
 	[ -x $(BIN)/pip ] || $(PYTHON) -m venv $(VENV)
 	$(BIN)/pip install --quiet --disable-pip-version-check -r requirements-dev.txt
@@ -138,7 +139,7 @@ test-e2e-core: $(STAMP) ## the end-to-end tests that are marked core, as root
 RESULTS ?= keep
 E2E := $(BIN)/pytest -v --durations=0 --durations-min=10 --results $(RESULTS) tests/e2e/$(GROUP)
 E2E_GROUPS = $(sort $(notdir $(patsubst %/,%,$(dir $(wildcard tests/e2e/*/test_*.py)))))
-e2e: $(STAMP) ## end-to-end tests on lab machines, group by group; resumes (hours). One group, in two labs: make e2e GROUP=scaling LABS=2
+e2e: check-machine $(STAMP) ## end-to-end tests on lab machines, group by group; resumes (hours). One group, in two labs: make e2e GROUP=scaling LABS=2
 ifdef GROUP
 	@[[ " $(E2E_GROUPS) " == *" $(GROUP) "* ]] || { echo "there is no group $(GROUP); choose one of: $(E2E_GROUPS)"; exit 2; }
 	@# Kubernetes is built before the tests that need it: beside other tests, a build would take half the computer.
@@ -152,10 +153,10 @@ else
 	done; [ -z "$$failed" ] || { echo "failed groups:$$failed"; exit 1; }
 endif
 
-chaos: $(STAMP) ## random faults on real machines while clusters come, change and go: make chaos MINUTES=30 SEED=1
+chaos: check-machine $(STAMP) ## random faults on real machines while clusters come, change and go: make chaos MINUTES=30 SEED=1
 	CHAOS_MINUTES=$(MINUTES) CHAOS_SEED=$(SEED) $(BIN)/pytest -q -s tests/chaos
 
-conformance: $(STAMP) ## Kubernetes' own conformance tests on a new and on an upgraded cluster of lab machines: make conformance FOCUS='Secrets.*Conformance'
+conformance: check-machine $(STAMP) ## Kubernetes' own conformance tests on a new and on an upgraded cluster of lab machines: make conformance FOCUS='Secrets.*Conformance'
 	CONFORMANCE_FOCUS='$(FOCUS)' $(BIN)/pytest -q -s tests/conformance
 
 bench-scale: $(STAMP) ## one operator with 1,000 clusters, and with one cluster of 2,000 machines (models)
@@ -211,8 +212,8 @@ image-lock: $(STAMP) ## pin the wheels that go into the image, from requirements
 
 # --- the lab ---------------------------------------------------------------------------------------------------------
 check-machine: ## say within seconds whether this machine can run the lab, and what it lacks
-	@$(PYTHON) hack/check_python.py
-	@$(PYTHON) -B -m sealab.readiness $(if $(SINGLE),--single)
+	@$(CHECK_PYTHON)
+	@$(PYTHON) -B -m sealab.readiness $(if $(filter-out 0,$(SINGLE)),--single)
 
 lab-up: $(STAMP) ## boot N bare machines: make lab-up N=5 NAME=lab
 	$(LAB) up --name $(NAME) -n $(N)
@@ -227,7 +228,7 @@ plane-down: $(STAMP) ## stop it
 	$(LAB) plane-down --name $(NAME)
 
 demo: check-machine $(STAMP) ## machines, management plane, operator, and a cluster of 3 control-plane hosts and 2 workers (SINGLE=1: one machine; UPSTREAM=1: download, not compile)
-	@$(BIN)/python hack/demo/demo.py up $(if $(SINGLE),--single) $(if $(UPSTREAM),--upstream)
+	@$(BIN)/python hack/demo/demo.py up $(if $(filter-out 0,$(SINGLE)),--single) $(if $(filter-out 0,$(UPSTREAM)),--upstream)
 
 demo-down: $(STAMP) ## remove the demo
 	@$(BIN)/python hack/demo/demo.py down

@@ -65,6 +65,7 @@ def up(*, single: bool, upstream: bool = False, observer: Observer | None = None
     names = [host["name"] for host in example["spec"]["hosts"]]
     step("bare machines, with only systemd and sshd")
     lab = Lab.up(NAME, [MachineSpec(n) for n in names], report=_boot)
+    workspace.bypass_proxy(lab.bridge_address, *(machine.address for machine in lab.machines.values()))
     registry = serve(NAME, lab.bridge_address, [APPLICATION])
     # The operator and every command of the demo inherit it.
     os.environ[workspace.MIRROR] = source.serve(lab)
@@ -75,7 +76,7 @@ def up(*, single: bool, upstream: bool = False, observer: Observer | None = None
     prepare(management, lab)
     start_operator(management, registry)
     step("kubectl apply -f build/demo/cluster.yaml")
-    print("   to watch from another shell:  . build/demo/env && kubectl seal status -w")
+    print("   to watch from another root shell:  . build/demo/env && kubectl seal status -w")
     management.kubectl("apply", "-f", str(workspace.MANIFEST))
     name = document["metadata"]["name"]
     watch(management, name, observer)
@@ -165,7 +166,7 @@ def print_next_steps(name: str, *, single: bool) -> None:
     workspace.run("kubectl", "--context", name, "get", "nodes")
     step("the SealCluster, in the management plane")
     workspace.run("kubectl", "get", "sealcluster", name)
-    step(f"try next, in {workspace.ROOT}")
+    step(f"try next, as root (sudo -s) in {workspace.ROOT}")
     console.print(f"""\
 . build/demo/env                        # kubectl, sealcluster and kubectl seal, for the contexts management and {name}
 kubectl seal status                     # the machines as a tree, and the conditions

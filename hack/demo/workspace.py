@@ -3,6 +3,7 @@
 import base64
 import json
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -25,6 +26,7 @@ MIRROR = "SEALCLUSTER_MIRROR"
 ENV = """\
 # Shell environment of the demo. Load it with: . build/demo/env
 export PATH={bin}:$PATH KUBECONFIG={kubeconfig} SEALCLUSTER_MIRROR={mirror} DEMO_MIRROR={mirror}
+export NO_PROXY={direct} no_proxy={direct}
 """
 
 
@@ -32,6 +34,20 @@ def forget_former_mirror() -> None:
     """Takes the mirror setting out of the environment if an earlier demo's `env` has put it there. That mirror is gone."""
     if MIRROR in os.environ and os.environ[MIRROR] == os.environ.get("DEMO_MIRROR"):
         del os.environ[MIRROR]
+
+
+def bypass_proxy(*addresses: str) -> None:
+    """Lets this process and its children reach loopback and these addresses directly. The user's HTTP proxy cannot reach the lab."""
+    listed = (os.environ.get("no_proxy") or os.environ.get("NO_PROXY", "")).split(",")
+    if listed != ["*"]:  # Python knows the asterisk only if it stands alone
+        listed += ["127.0.0.1", *addresses]
+    os.environ["no_proxy"] = os.environ["NO_PROXY"] = ",".join(filter(None, dict.fromkeys(listed)))
+
+
+def shell_environment() -> str:
+    """Returns the text of the file that the user loads into a shell."""
+    values = {"bin": HERE / "bin", "kubeconfig": KUBECONFIG, "mirror": os.environ[MIRROR], "direct": os.environ.get("NO_PROXY", "")}
+    return ENV.format_map({name: shlex.quote(str(value)) for name, value in values.items()})
 
 
 def create(management: plane.Plane, manifest: dict[str, Any]) -> None:
@@ -45,7 +61,7 @@ def create(management: plane.Plane, manifest: dict[str, Any]) -> None:
         (programs / name).symlink_to(Path(sys.executable).parent / name)
     _write(KUBECONFIG, _named(yaml.safe_load(management.kubeconfig.read_text()), MANAGEMENT))
     MANIFEST.write_text(yaml.safe_dump(manifest, sort_keys=False))
-    (HERE / "env").write_text(ENV.format(bin=programs, kubeconfig=KUBECONFIG, mirror=os.environ[MIRROR]))
+    (HERE / "env").write_text(shell_environment())
 
 
 def add_context(management: plane.Plane, cluster: str) -> None:

@@ -16,6 +16,8 @@ from sealab.requirements import NEEDED_BYTES
 
 GIB = 1 << 30
 CGROUPS = Path("/sys/fs/cgroup")
+PROCESS = Path("/proc/self")
+CAP_NET_ADMIN = 1 << 12
 MEMORY, MEMORY_FOR_ONE = 6 * GIB, 3 * GIB
 FIRST_BUILD_BYTES = 10 * GIB
 """The lab refuses to start below these amounts. The README recommends more."""
@@ -32,6 +34,10 @@ def problems(*, single: bool = False) -> Iterator[str]:
     if platform.system() != "Linux":
         yield f"Linux: this is {platform.system()}; use a virtual machine with Debian 12"
         return
+    if platform.machine() != "x86_64":
+        yield f"x86_64: this is {platform.machine()}, and the lab's images are built for amd64; use another machine"
+    if shutil.which("apt-get") is None:
+        yield "apt: the lab makes its machines from Debian's packages; use a virtual machine with Debian 12"
     yield from _missing_rights()
     memory, needed = _memory(), MEMORY_FOR_ONE if single else MEMORY
     if memory < needed:
@@ -40,7 +46,10 @@ def problems(*, single: bool = False) -> Iterator[str]:
     has_built = os.access(paths.CACHE / "mirror", os.F_OK)
     for_cache = NEEDED_BYTES if has_built else FIRST_BUILD_BYTES
     for folder, variable, needed in ((paths.CACHE, "SEALAB_CACHE", for_cache), (paths.DATA, "SEALAB_DATA", NEEDED_BYTES)):
-        if (free := _free_bytes(folder)) < needed:
+        existing = next(each for each in (folder, *folder.parents) if os.access(each, os.F_OK))
+        if os.statvfs(existing).f_flag & os.ST_RDONLY:
+            yield f"disk: {folder} is read-only; set {variable}"
+        elif (free := shutil.disk_usage(existing).free) < needed:
             yield f"disk: {folder} has {free / GIB:.1f} GiB free, and at least {needed // GIB} GiB are needed; free some, or set {variable}"
 
 
@@ -48,8 +57,12 @@ def _missing_rights() -> Iterator[str]:
     if os.geteuid() != 0:
         yield "root: run the same command with sudo"
         return
+    if _is_in_user_namespace():
+        yield "root: that of a rootless container may not mount the machines' disks; start the container as root, or use a virtual machine"
     if not may_mount():
         yield f"namespaces: root may not create them here, or not mount in them; {_IN_A_CONTAINER}"
+    elif not _capabilities() & CAP_NET_ADMIN:
+        yield f"network: root may not create bridges without CAP_NET_ADMIN; {_IN_A_CONTAINER}"
     # With cgroup v1, each controller has a hierarchy of its own.
     if not any(os.access(folder / "cgroup.procs", os.W_OK) for folder in (CGROUPS, CGROUPS / "memory")):
         yield f"cgroups: {CGROUPS} is missing or read-only; {_IN_A_CONTAINER}"
@@ -74,9 +87,14 @@ def _memory() -> int:
     return min(amounts)
 
 
-def _free_bytes(folder: Path) -> int:
-    existing = next(each for each in (folder, *folder.parents) if os.access(each, os.F_OK))
-    return shutil.disk_usage(existing).free
+def _is_in_user_namespace() -> bool:
+    users = PROCESS / "uid_map"  # a kernel without user namespaces lacks it
+    return users.exists() and users.read_text().split() != ["0", "0", "4294967295"]
+
+
+def _capabilities() -> int:
+    words = (PROCESS / "status").read_text().split()
+    return int(words[words.index("CapEff:") + 1], 16)
 
 
 def main(words: list[str] | None = None) -> int:

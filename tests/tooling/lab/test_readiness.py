@@ -1,6 +1,7 @@
 """The demo and the merge gate first say what the machine lacks."""
 
 import os
+import platform
 import shutil
 import subprocess
 from types import SimpleNamespace
@@ -14,8 +15,10 @@ from sealab.readiness import GIB
 
 @pytest.fixture
 def host(monkeypatch, tmp_path):
-    """A host that has everything, with its cgroups in `tmp_path`."""
-    state = SimpleNamespace(user=0, mounts=True, free=30 * GIB, memory=8 * GIB)
+    """A host that has everything, with its files of /proc and /sys in `tmp_path`."""
+    state = SimpleNamespace(user=0, mounts=True, free=30 * GIB, memory=8 * GIB, cpu="x86_64", apt="apt-get", f_flag=0)
+    (tmp_path / "uid_map").write_text("  0  0 4294967295\n")
+    (tmp_path / "status").write_text("Name:\tpython3\nCapEff:\t000001ffffffffff\n")
     (tmp_path / "cgroup.procs").touch()
     (tmp_path / "memory.max").write_text("max\n")
     monkeypatch.setattr(readiness, "CGROUPS", tmp_path)
@@ -24,6 +27,10 @@ def host(monkeypatch, tmp_path):
     monkeypatch.setattr(os, "geteuid", lambda: state.user)
     monkeypatch.setattr(os, "sysconf", lambda name: 4096 if name == "SC_PAGE_SIZE" else state.memory // 4096)
     monkeypatch.setattr(shutil, "disk_usage", lambda _: state)
+    monkeypatch.setattr(os, "statvfs", lambda _: state)
+    monkeypatch.setattr(shutil, "which", lambda _: state.apt)
+    monkeypatch.setattr(platform, "machine", lambda: state.cpu)
+    monkeypatch.setattr(readiness, "PROCESS", tmp_path)
     return state
 
 
@@ -34,7 +41,15 @@ def test_a_suitable_machine_passes_in_silence(host, capsys):
 
 @pytest.mark.parametrize(
     ("name", "value", "remedy"),
-    [("user", 1000, "sudo"), ("mounts", False, "--privileged"), ("free", 5 * GIB, "SEALAB_CACHE"), ("memory", 4 * GIB, "SINGLE=1")],
+    [
+        ("user", 1000, "sudo"),
+        ("mounts", False, "--privileged"),
+        ("free", 5 * GIB, "SEALAB_CACHE"),
+        ("memory", 4 * GIB, "SINGLE=1"),
+        ("cpu", "aarch64", "amd64"),
+        ("apt", None, "Debian 12"),
+        ("f_flag", os.ST_RDONLY, "SEALAB_DATA"),
+    ],
 )
 def test_a_lack_is_named_with_its_remedy_and_with_what_runs_instead(host, capsys, name, value, remedy):
     setattr(host, name, value)
@@ -57,7 +72,26 @@ def test_one_machine_and_a_filled_cache_need_less(host):
     assert list(readiness.problems(single=True)) == []
 
 
-def test_the_demo_checks_the_machine_before_it_installs_anything(tmp_path):
-    command = ["make", "--dry-run", "demo", f"VENV={tmp_path}/venv"]
-    printed = subprocess.check_output(command, cwd=ROOT, env={"PATH": os.environ["PATH"]}, text=True)
-    assert printed.index("sealab.readiness") < printed.index("pip install") < printed.index("demo.py up")
+@pytest.mark.parametrize(
+    ("file", "text", "cause"), [("uid_map", "0 1000 1\n1 100000 65536\n", "rootless"), ("status", "CapEff:\ta82425fb\n", "CAP_NET_ADMIN")]
+)
+def test_the_right_to_mount_is_not_enough(host, tmp_path, file, text, cause):
+    (tmp_path / file).write_text(text)
+    (problem,) = readiness.problems()
+    assert cause in problem
+
+
+def commands_of(*words):
+    return subprocess.check_output(["make", "--dry-run", *words], cwd=ROOT, env={"PATH": os.environ["PATH"]}, text=True)
+
+
+@pytest.mark.parametrize("goal", ["demo", "e2e GROUP=scaling", "chaos", "conformance"])
+def test_the_machine_is_checked_before_anything_is_installed(tmp_path, goal):
+    printed = commands_of(*goal.split(), f"VENV={tmp_path}/venv")
+    assert printed.index("sealab.readiness") < printed.index("pip install")
+
+
+@pytest.mark.parametrize("option", ["single", "upstream"])
+def test_zero_turns_an_option_of_the_demo_off(option):
+    assert f"--{option}" in commands_of("demo", f"{option.upper()}=1")
+    assert f"--{option}" not in commands_of("demo", f"{option.upper()}=0")
