@@ -20,6 +20,7 @@ MAX_WORDS = 600
 _TIMED_OUT = 124
 _THREE_NUMBERS = re.compile(r"([0-9]{1,9}) ([0-9]{1,12}(?:\.[0-9]+)?) ([0-9]{1,12}(?:\.[0-9]+)?)")
 _RUNTIME_ERRORS = ("code = DeadlineExceeded", "code = Unavailable", "server is not initialized")
+_NO_ADDRESS = "no IP addresses available"
 _DISK_ERRORS = ("Read-only file system", "Input/output error")
 
 
@@ -72,6 +73,9 @@ def with_test_results(facts: HostFacts, lines: Lines, query: FactsQuery) -> Host
     }
     for name in (POD_TEST, POD_NETWORK_TEST):
         results[name] = judge(lines(f"test {name}"), lambda said: _sandbox_refusal(said, has_leaked=has_leaked))
+    may_have_leaked = lines("unlisted-sandboxes") and _NO_ADDRESS in "".join(lines(f"test {POD_NETWORK_TEST}"))
+    if may_have_leaked and not results[POD_NETWORK_TEST].has_failed:
+        results[POD_NETWORK_TEST] = Result(is_pending=True)
     return replace(
         facts,
         unwritable=(*facts.unwritable, "/var/lib/sealcluster") if results[DISK_TEST].refusal else facts.unwritable,
@@ -106,7 +110,7 @@ def _sandbox_refusal(said: str, *, has_leaked: bool) -> str:
     A crictl that fails by itself, a plugin's policy, and pods that need all addresses are no faults of the host.
     """
     _, is_refused, answer = said.rpartition("run pod sandbox: rpc error: ")
-    is_full = "no IP addresses available" in said and not has_leaked
+    is_full = _NO_ADDRESS in said and not has_leaked
     if not is_refused or is_full or " NRI " in said:
         return ""
     words = answer.strip().removesuffix('"').replace('\\"', '"')

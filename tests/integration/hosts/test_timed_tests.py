@@ -174,3 +174,16 @@ def test_a_stopped_lvscare_hangs(host):
         finally:
             lvscare.kill()
     assert host.parts(query) == []
+
+
+@pytest.mark.thorough
+def test_a_static_pod_that_does_not_listen_does_not_pass_because_containerd_is_too_slow_to_tell_why(host):
+    host.write("etc/kubernetes/manifests/kube-scheduler.yaml", "kind: Pod\n")
+    host.tool("crictl", "#!/bin/sh\nexec sleep 60\n")
+    assert host.parts(FactsQuery(static_pods=(("kube-scheduler", 1),))) == [Part.UNANSWERED]
+
+
+def test_a_lack_of_addresses_does_not_pass_while_nobody_knows_whether_they_have_leaked(host):
+    host.write("etc/cni/net.d/10-pods.conflist", '{"name": "cbr0", "plugins": [{"type": "flannel"}]}')
+    host.tool("crictl", "#!/bin/sh\necho 'run pod sandbox: rpc error: no IP addresses available'; exit 1\n")
+    assert set(host.parts(POD)) == {Part.UNANSWERED}

@@ -48,7 +48,8 @@ def with_test_results(facts: HostFacts, machine: Machine, query: FactsQuery, now
             del asked[test]
     if not durations:
         return facts
-    pending, failed = [], []
+    pending: list[str] = []
+    failed: list[str] = []
     for test, seconds in durations.items():
         if test in WAIT and "containerd" in (*pending, *failed):
             break

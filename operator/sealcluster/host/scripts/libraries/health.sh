@@ -154,8 +154,10 @@ test_static_pods() {
 		if manifest_is_damaged "$name.yaml"; then
 			section damaged-manifest "$name.yaml"
 		elif [ -z "${runtime_silent:-}" ]; then
-			container=$(timeout 2 crictl ps -a -q --name "^$name\$" --label io.kubernetes.pod.namespace=kube-system | head -n 1)
-			[ -z "$container" ] || show_container 2 "$container" static-pod "$name"
+			container=$(timeout 2 crictl ps -a -q --name "^$name\$" --label io.kubernetes.pod.namespace=kube-system) &&
+				[ -n "$container" ] && show_container 2 "${container%%[!0-9a-z]*}" static-pod "$name"
+			code=$? said=''
+			[ "$code" != 124 ] || report_at_once "$name" "$process_patience"
 		fi
 	done
 	section own-elections

@@ -44,7 +44,7 @@ test_pod() {
 		[ "$code" != 0 ] || return 0
 		[ -n "$code" ] || show_cni_processes
 		section leaked-addresses
-		leaked_addresses | head -n 1
+		leaked_addresses || { section unlisted-sandboxes && echo yes; }
 	fi
 	test_sandbox pod 2
 }
@@ -61,11 +61,12 @@ show_cni_processes() {
 }
 
 # Prints the files with which host-local reserves an address for a sandbox that containerd does not have. One that is starting is not listed yet,
-# so the kubelet must have given up on it.
+# so the kubelet must have given up on it. It fails if containerd does not list the sandboxes.
 leaked_addresses() {
 	find_cni_configuration
 	network=$(tr -d ' \t\r\n' <"$configuration" | grep -o '"name":"[A-Za-z0-9][A-Za-z0-9._-]*"' | head -n 1 | cut -d '"' -f 4)
-	[ -n "$network" ] && sandboxes=$(cri 4 pods -q) || return 0
+	[ -n "$network" ] || return 0
+	sandboxes=$(cri 4 pods -q) || return 1
 	find "$R/var/lib/cni/networks/$network" -maxdepth 1 -type f -name '[0-9a-f]*[.:]*' -mmin "+$((request_timeout / 30 + 1))" | while read -r reservation; do
 		IFS= read -r holder <"$reservation"
 		holder=${holder%%[!0-9a-f]*}
