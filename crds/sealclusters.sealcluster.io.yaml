@@ -1928,6 +1928,26 @@ spec:
                       the state of its container runtime and kubelet. It also replaces an etcd member with damaged data. It
                       needs no bmc. Local volumes and the Node''s labels stay. Default: false.'
                 type: object
+              healthChecks:
+                description: 'Turns single health checks off. Default: all of them run.'
+                properties:
+                  admission:
+                    default: true
+                    description: 'Whether to create a pod in the namespace default as a dry run, once a minute. Admission
+                      webhooks see that request. Default: true.'
+                    type: boolean
+                  services:
+                    default: true
+                    description: 'Whether to check that kube-proxy on each host follows changes of Services. For that, an
+                      operator changes a port of the Service kube-system/test-sealcluster once a minute. With false, it deletes
+                      that Service. Default: true.'
+                    type: boolean
+                  kubelets:
+                    default: true
+                    description: 'Whether to check that the API servers reach each kubelet, as `kubectl logs` and `kubectl
+                      exec` need. Default: true.'
+                    type: boolean
+                type: object
               deletionPolicy:
                 description: 'What happens when the SealCluster is deleted. Retain: the cluster keeps running. Reset: all
                   hosts are cleaned. With adopt, the cluster always keeps running: until its conversion, Reset undoes the

@@ -1,8 +1,9 @@
-"""The scenario `idle` of `make bench`: the CPU time of an idle cluster of 3+2 and its operator, beside release 0.1.0.
+"""The scenario `idle` of `make bench`: the CPU time of an idle cluster of 3+2 and its operator, beside release 0.2.0.
 
 That release creates the cluster. Then its operator and that of the work tree take turns, and neither may start a job.
 """
 
+import asyncio
 import json
 import statistics
 import sys
@@ -16,11 +17,17 @@ from bench_start import managed_lab, replace_operator
 
 from labkit.product import IMAGES, Managed, commands, wait_for
 from sealab.mirror import FLANNEL
+from sealcluster.engine.monitors.canary import PORTS
+from sealcluster.kube.canary import write_canary
+from sealcluster.kube.client import KubeClient
+from sealcluster.kube.transport import Transport
 
-BASELINE = "cc3347f3"
+BASELINE = "99cd3660"
 CONTROL_PLANE, WORKERS = ["m1", "m2", "m3"], ["w1", "w2"]
 WINDOW = 190.0
 """Seconds of each measurement. Every host starts one test pod in that time."""
+WARM_UP = 20.0
+"""Seconds between an operator's first pass and the measurement, so that the work of its start does not count."""
 QUIET = 30.0
 """Seconds without a job after which the creation's housekeeping has ended."""
 
@@ -35,6 +42,7 @@ def measure(runs: int, *, timeline: bool) -> dict[str, float]:
         managed.operator.start()
         managed.apply(managed.site.document(CONTROL_PLANE, WORKERS, images=images))
         managed.ready(seconds=900)
+        _create_canary(managed)
         wait_for("the end of all jobs", lambda: time.time() - managed.operator.log.stat().st_mtime > QUIET, 600)
         jobs = _jobs(managed)
         for _ in range(runs):
@@ -48,7 +56,22 @@ def measure(runs: int, *, timeline: bool) -> dict[str, float]:
 
 def lines(figures: dict[str, float]) -> Iterator[str]:
     """Yields one line with the figures."""
-    yield f"an idle cluster: {figures['product']:.3f} cores, and {figures['baseline']:.3f} with 0.1.0; ratio {figures['ratio']:.2f}"
+    yield f"an idle cluster: {figures['product']:.3f} cores, and {figures['baseline']:.3f} with 0.2.0; ratio {figures['ratio']:.2f}"
+
+
+def _create_canary(managed: Managed) -> None:
+    """Creates the canary Service with both of its ports. An operator would take two minutes, in which hosts do not probe it."""
+
+    async def create() -> str:
+        transport = await Transport.from_file(kubeconfig)
+        try:
+            return await write_canary(KubeClient(transport), "", tuple(PORTS[:2]), 6443)
+        finally:
+            await transport.close()
+
+    kubeconfig = managed.cluster().kubeconfig
+    refusal = asyncio.run(create())
+    assert not refusal, refusal
 
 
 def _jobs(managed: Managed) -> int:
@@ -59,6 +82,7 @@ def _cores(managed: Managed, source: Path) -> float:
     """Returns the cores that the machines and the operator of this source use."""
     replace_operator(managed.operator, source)
     managed.ready()
+    time.sleep(WARM_UP)
     before = _cpu_seconds(managed)
     time.sleep(WINDOW)
     assert managed.is_ready()

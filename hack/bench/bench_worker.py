@@ -12,7 +12,6 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from bench_idle import BASELINE
 from bench_line import ROOT, source_of
 from bench_start import make_copies, managed_lab, replace_operator
 
@@ -21,6 +20,7 @@ from labkit.product import Managed, wait_for
 from sealab.mirror import FLANNEL
 from sealab.versions import KUBERNETES
 
+BASELINE = "cc3347f3"
 LAB = "bench-worker"
 IMAGES = (f"kubernetes:{KUBERNETES}", FLANNEL, "hello:v1")
 MASTERS, WORKERS = ["m1", "m2", "m3"], ["w1", "w2"]

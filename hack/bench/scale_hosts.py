@@ -98,7 +98,8 @@ class WireHost:
         found: HostFacts = await self._wire.ask((self._name, query.preflight))
         if query.network is None:
             return found
-        probed = (*query.network.pods, query.network.service, query.network.dns)
+        canary = (query.network.canary.address,) if query.network.canary else ()
+        probed = (*query.network.pods, *canary, query.network.service, query.network.dns)
         return replace(found, network_probe=dict.fromkeys(probed, Outcome.ANSWERED))
 
     @asynccontextmanager
@@ -140,6 +141,14 @@ class WireWorkloads:
     async def pod_refusal(self) -> str:
         """The answer to a dry run of a new pod."""
         return str(await self._wire.ask("admission"))
+
+    async def write_canary(self, version: str, ports: tuple[int, ...], api_port: int) -> str:
+        """One request, which is admitted like that pod."""
+        return await self.pod_refusal()
+
+    async def kubelet_error(self, host: str, node: str) -> str:
+        """One request with an answer that is just as empty."""
+        return await self.pod_refusal()
 
     async def serving_requests(self) -> tuple[ServingRequest, ...]:
         """No kubelet asks for a certificate."""

@@ -363,6 +363,13 @@ class _CountedWorkload:
     async def pod_refusal(self) -> str:
         return await self._effects.read(self._inner.pod_refusal)
 
+    async def write_canary(self, version: str, ports: tuple[int, ...], api_port: int) -> str:
+        """Write without counting a crash point: it recurs for ever, and no record or later step depends on it."""
+        return await self._effects.read(lambda: self._inner.write_canary(version, ports, api_port))
+
+    async def kubelet_error(self, host: str, node: str) -> str:
+        return await self._effects.read(lambda: self._inner.kubelet_error(host, node))
+
     async def kubeadm_version(self) -> str:
         return await self._effects.read(self._inner.kubeadm_version)
 

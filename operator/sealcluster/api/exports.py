@@ -36,6 +36,7 @@ from sealcluster.api.etcd import Snapshots as Snapshots
 from sealcluster.api.field_errors import FieldError as FieldError
 from sealcluster.api.field_errors import InvalidSealCluster as InvalidSealCluster
 from sealcluster.api.gates import Gate as Gate
+from sealcluster.api.health_checks import HealthChecks as HealthChecks
 from sealcluster.api.hosts import Host as Host
 from sealcluster.api.hosts import Taint as Taint
 from sealcluster.api.hosts import TaintEffect as TaintEffect

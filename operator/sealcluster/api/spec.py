@@ -8,6 +8,7 @@ from pydantic import Field
 from sealcluster.api.api_server import ApiServer, FileType
 from sealcluster.api.base import ApiModel, Rule
 from sealcluster.api.etcd import Etcd
+from sealcluster.api.health_checks import ALL_CHECKS, HealthChecks
 from sealcluster.api.hosts import Host
 from sealcluster.api.images import ClusterImage, ConfigFile
 from sealcluster.api.kubeadm import KubeadmDocuments
@@ -143,12 +144,20 @@ class SealClusterSpec(ApiModel):
     """Node fencing and auto-repair. If set, the operator powers off a dead host that has a bmc, fails its pods and volumes over, and powers
     it on again. Default: dead hosts wait for a person, and so do sick ones that no restart of a unit heals."""
 
+    health_checks: HealthChecks | None = None
+    """Turns single health checks off. Default: all of them run."""
+
     deletion_policy: DeletionPolicy = DeletionPolicy.RETAIN
     """What happens when the SealCluster is deleted. Retain: the cluster keeps running. Reset: all hosts are cleaned. With adopt,
     the cluster always keeps running: until its conversion, Reset undoes the adoption."""
 
     paused: Flag = False
     """Whether to stop all changes to the cluster, including its deletion."""
+
+    @property
+    def checks(self) -> HealthChecks:
+        """The health checks in force."""
+        return self.health_checks or ALL_CHECKS
 
     def control_plane(self) -> tuple[Host, ...]:
         """Returns the control-plane hosts, in the order of spec.hosts."""

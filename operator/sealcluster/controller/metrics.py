@@ -59,7 +59,7 @@ def _cluster_gauges(reports: Sequence[Report]) -> Iterable[Metric]:
         labels = (view.namespace, view.name)
         ready.add_metric(labels, float(report.ready))
         blocked.add_metric(labels, float(report.conditions[C.STALLED].status is ConditionStatus.TRUE))
-        network.add_metric(labels, float(bool(view.network.faults)))
+        network.add_metric(labels, float(bool(view.network.faults or view.network.kubelet_fault)))
         running.add_metric(labels, len(report.running))
         planned.add_metric(labels, sum(len(plan.actions) for plan in report.plans.values()))
         for state, number in _host_states(report).items():

@@ -345,6 +345,8 @@ class HostFacts:
     """The outcomes of `FactsQuery.network`. Decisions use the verdict on all probes instead."""
     pod_probe: PodProbe | None = field(default=None, compare=False)
     """The same for the host's pods."""
+    misses_service_changes: bool = False
+    """True if that probe has found old Services working, and the latest changes missing."""
     kubelet_server: str = ""
     """URL of the API in the kubelet's kubeconfig; empty: it has none."""
     api_addresses: tuple[str, ...] = ()

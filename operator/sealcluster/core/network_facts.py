@@ -9,11 +9,24 @@ from enum import StrEnum
 KUBE_PROXY = "kube-system/kube-proxy"
 FLANNEL = "kube-flannel/kube-flannel-ds"
 """Names of DaemonSets, with their namespaces."""
+COREDNS = "kube-system/coredns"
+CANARY = "kube-system/test-sealcluster"
+
+
+@dataclass(frozen=True, slots=True)
+class Canary:
+    """The Service whose ports an operator keeps changing. Each change adds a port, and removes the older of the two."""
+
+    version: str = ""
+    ports: tuple[int, ...] = ()
+    """The newest is the last. A host on which neither of two answers has missed two changes."""
+    address: str = ""
+    """Its IPv4 address; empty unless it should answer wherever the Service `kubernetes` does."""
 
 
 @dataclass(frozen=True, slots=True)
 class UnreadyPod:
-    """A pod of kube-proxy or of the pod network that is not ready."""
+    """A pod of kube-proxy, of the pod network or of cluster DNS that is not ready."""
 
     daemon_set: str
     """``namespace/name``."""
@@ -44,6 +57,11 @@ class NetworkObjects:
     """True if an agent runs that also enforces policies of its own kinds. Those may drop what any pod sends."""
     ignored_policy: str = ""
     """``namespace/name`` of a NetworkPolicy, if the cluster runs nothing that is known to enforce one."""
+    failing_dns_pods: tuple[UnreadyPod, ...] = ()
+    """The pods of cluster DNS that crash or cannot start. `COREDNS` stands for their DaemonSet."""
+    canary: Canary | None = None
+    canary_obstacle: str = ""
+    """Why the canary cannot show whether changes arrive, such as the words of a quota."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +78,7 @@ class NetworkQuery:
     """A name that cluster DNS must know."""
     avoided_namespaces: tuple[str, ...] = ()
     """No probe starts in a pod of these namespaces."""
+    canary: Canary | None = None
 
 
 class Outcome(StrEnum):
@@ -79,6 +98,13 @@ class Outcome(StrEnum):
 
 NetworkProbe = Mapping[str, Outcome]
 """The outcomes of one `NetworkQuery`, by address."""
+
+
+def misses_service_changes(query: NetworkQuery | None, outcomes: NetworkProbe | None) -> bool:
+    """Return True if a host reaches the API servers through their old Service, but not through the canary."""
+    if query is None or query.canary is None or outcomes is None:
+        return False
+    return outcomes.get(query.service) is Outcome.ANSWERED and outcomes.get(query.canary.address) is not Outcome.ANSWERED
 
 
 @dataclass(frozen=True, slots=True)

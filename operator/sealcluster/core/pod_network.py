@@ -65,6 +65,9 @@ class NetworkEvidence:
     """Each with whether that is lasting."""
     missing_is_lasting: bool = False
     """True if the DaemonSet of the built-in pod network was missing several times in a row."""
+    failing_dns_pods: Sequence[UnreadyPod] = ()
+    """Only those whose failure is lasting."""
+    kubelet_faults: Sequence[str] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,6 +93,10 @@ class NetworkVerdict:
     """True if the Service of cluster DNS has no endpoints, and nothing else answers at its address."""
     lacks_proxy: bool = False
     """True if kube-proxy's DaemonSet is gone, and no pod network does its work."""
+    kubelet_fault: str = ""
+    """Which kubelets the API servers do not reach. Pods work all the same, so it is none of the `faults`, which stop a rollout."""
+    canary_obstacle: str = ""
+    """Why it is not known whether changes of Services arrive."""
 
     @property
     def fault(self) -> str:
@@ -108,6 +115,7 @@ def judge(evidence: NetworkEvidence, *, established: bool) -> NetworkVerdict:
     `established`: the network has worked since the cluster last changed. A failure then counts only once it is lasting.
     """
     faults = tuple(_faults(_lasting(evidence), may_be_missing=evidence.missing_is_lasting))
+    faults += tuple(_pod_faults(evidence.failing_dns_pods))  # they come last, because CoreDNS needs the network
     doubt = ""
     if not faults and not established:
         doubt = next(_faults(evidence, may_be_missing=True), "")
@@ -124,7 +132,17 @@ def judge(evidence: NetworkEvidence, *, established: bool) -> NetworkVerdict:
         without_agent=tuple(evidence.hosts if evidence.missing_is_lasting else (pod.node for pod, _ in evidence.unready_pods)),
         lacks_dns=not evidence.objects.dns_pods and _never_answers(evidence, Target.DNS),
         lacks_proxy=_lacks_proxy(evidence),
+        kubelet_fault=_kubelet_fault(evidence.kubelet_faults),
+        canary_obstacle=evidence.objects.canary_obstacle,
     )
+
+
+def _kubelet_fault(faults: Sequence[str]) -> str:
+    """Return the first of these faults with what follows from it, and count the others."""
+    if not faults:
+        return ""
+    more = f" (and {len(faults) - 1} more)" if len(faults) > 1 else ""
+    return f"{faults[0]}{more}, so `kubectl logs` and `exec` fail: check the firewall for 10250/tcp, and the kubelet's log"
 
 
 def _never_answers(evidence: NetworkEvidence, target: Target) -> bool:

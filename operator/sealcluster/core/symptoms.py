@@ -1,7 +1,7 @@
 """The tests that a joined host fails, from its own facts alone. Pure.
 
-No partition and no other host can cause such a failure, except that static pods need the other members of etcd, and that
-the pod network needs its DaemonSet.
+No partition and no other host can cause such a failure, except that static pods need the other members of etcd, that
+the pod network needs its DaemonSet, and that kube-proxy needs an API server.
 """
 
 from __future__ import annotations
@@ -75,6 +75,9 @@ def symptoms(facts: HostFacts) -> Iterator[Symptom]:
         elif pod in facts.silent_containers:
             yield _of_test(facts, pod)
     yield from (_of_test(facts, name) for name in facts.silent_containers if name not in STATIC_PODS)
+    may_have_another_cause = facts.silent_containers or facts.pending_tests  # such as a load balancer that hangs, or a slow host
+    if facts.misses_service_changes and not may_have_another_cause:
+        yield Symptom(Part.PROXY, KUBE_PROXY, "kube-proxy does not follow changes of Services", _read_container_log(KUBE_PROXY))
     if facts.pod_network_failure and POD_NETWORK_TEST not in facts.pending_tests:
         yield _of_test(facts, POD_NETWORK_TEST)
     for test in facts.pending_tests:

@@ -30,6 +30,7 @@ from sealcluster.engine.failure_log import FailureLog
 from sealcluster.engine.image_resolver import ImageResolver
 from sealcluster.engine.image_sources import ImageSources
 from sealcluster.engine.knowledge import still_observed
+from sealcluster.engine.monitors.kubelets import KubeletMonitor
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.planner import Planner, all_actions
 from sealcluster.engine.polling import POLL, Pace, Polling
@@ -98,6 +99,7 @@ class Engine:
         self._pace = pace or Pace()
         self._background = BackgroundObserver(self._observer)
         self._polling = Polling(self._observer, self._scheduler, self._background, self._resolver, self._pace)
+        self._kubelets = KubeletMonitor(self._observer)
         self._progress_deadline = ProgressDeadline()
         self._changed = asyncio.Event()
         self._reported: ClusterView | None = None
@@ -136,6 +138,7 @@ class Engine:
         self._observer.network.conclusive = True
         await self._observe_with_images()
         await self._observer.observe_all()
+        await self._kubelets.test_once()
         await self._state_store.peek()  # its manager may have shown the hosts a new generation meanwhile
         while await self._guard.review(self._observer.view({})):
             pass
@@ -190,6 +193,8 @@ class Engine:
             if self._was_retried:
                 self._observer.retried_at = self._ports.clock.now()
             await self._observer.observe_first()
+            await self._kubelets.test_once()
+            background.append(asyncio.create_task(self._kubelets.run(self._pace.factor), name=f"kubelets of {name}"))
             self._resolver.forget_outdated()
             if until is not None:
                 self._until = until

@@ -15,6 +15,7 @@ from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
 from sealcluster.core.host_view import BOOT_TIME, HostView
 from sealcluster.core.mounts import mount_symptom
+from sealcluster.core.network_facts import misses_service_changes
 from sealcluster.core.plan import CONNECT, Failure, Problem
 from sealcluster.core.ports import FactsQuery, Fence, HostPort, HostTarget
 from sealcluster.core.state import UNKNOWN_MACHINE
@@ -25,6 +26,7 @@ from sealcluster.engine.backoff import delay
 from sealcluster.engine.connections import remedy_for_swap, ssh_secrets, target
 from sealcluster.engine.facts_query import facts_query
 from sealcluster.engine.knowledge import Knowledge
+from sealcluster.engine.monitors.canary import CanaryMonitor
 from sealcluster.engine.monitors.cluster import ClusterProbes
 from sealcluster.engine.monitors.polled import attempt
 from sealcluster.engine.observations import Observation, ReturnedFacts
@@ -47,6 +49,7 @@ class Observer(Knowledge):
     """Hosts to observe again at the end of this pass, because their last observation is out of date."""
     connections: dict[str, HostPort] = field(default_factory=dict)
     _probes: ClusterProbes = field(init=False)
+    _canary: CanaryMonitor = field(init=False)
     _observe_nodes: Coalesced = field(init=False)
     _unreadable_records: tuple[Problem, ...] = ()
     _unreadable_texts: dict[tuple[str, str, str], TerminalError] = field(default_factory=dict)
@@ -56,6 +59,7 @@ class Observer(Knowledge):
     def __post_init__(self) -> None:
         super().__post_init__()
         self._probes = ClusterProbes(self)
+        self._canary = CanaryMonitor(self)
         self._observe_nodes = Coalesced(self._observe_cluster)
 
     def reset_backoff(self, *, keep_refusals: bool = False) -> None:
@@ -290,6 +294,8 @@ class Observer(Knowledge):
         if number < observation.finished:
             return  # an observation that began later was faster
         observation.finished = number
+        if misses_service_changes(query.network, facts.network_probe):
+            facts = replace(facts, misses_service_changes=True)
         self.network.saw_host(name, facts, probe, began)
         self.data.saw_host(name, facts, expected)
         has_pod_test = query.pod and RUNTIME not in facts.pending_tests  # the test pod stays due until containerd answers
@@ -442,16 +448,17 @@ class Observer(Knowledge):
         The retry is served once none of the objects is missing.
         """
         self.network_verdict()  # gives the monitor the new Nodes, which decide what is due
+        if not self.cluster.reachable:
+            self._canary.postpone()
+            return
         began = monotonic()
         retried_at = self.retried_at
         if retried_at is None and not self.network.objects_due(began):
             return
-        if not self.cluster.reachable:
-            return
         objects = await attempt("reading the objects of the pod network", self.workload().network_objects())
         if objects is UNKNOWN:  # the next observation tries again
             return
-        self.network.saw_objects(objects, began)
+        self.network.saw_objects(await self._canary.advance(objects), began)
         if self.retried_at == retried_at and not self.network_verdict().lacks_objects:
             self.retried_at = None
 

@@ -22,6 +22,8 @@ def probe_lines(query: NetworkQuery | None) -> list[str]:
     lines += [f"pod {address}" for address in query.pods]
     if query.service:
         lines.append(f"service {query.service}")
+    if query.canary is not None:
+        lines.append(" ".join(("canary", query.canary.address, *map(str, query.canary.ports))))
     if query.dns:
         numbers = " ".join(str(byte) for byte in _dns_question(query.dns_name))
         lines.append(f"dns {query.dns} {numbers}")
@@ -42,6 +44,8 @@ def parse_probe(query: NetworkQuery | None, lines: Iterable[str]) -> NetworkProb
     if query is None:
         return None
     asked = {*query.pods, query.service, query.dns}
+    if query.canary is not None:
+        asked.add(query.canary.address)
     pairs = (line.partition(" ") for line in lines)
     return {address: _OUTCOMES[word] for address, _, word in pairs if address in asked and word in _OUTCOMES}
 

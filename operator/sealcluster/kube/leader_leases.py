@@ -17,6 +17,29 @@ _RESTRICTED = {
     "seccompProfile": {"type": "RuntimeDefault"},
 }
 """With this security context, Pod Security lets a pod pass on to the validating webhooks."""
+_NAME = "sealcluster-test"
+_AMOUNTS = {"cpu": "100m", "memory": "64Mi"}
+_ORDINARY_POD = {
+    "metadata": {
+        "generateName": f"{_NAME}-",
+        "labels": {"app": _NAME, "app.kubernetes.io/name": _NAME, "app.kubernetes.io/managed-by": "sealcluster"},
+        "annotations": {"kubernetes.io/description": "A dry run. spec.healthChecks.admission of the SealCluster turns it off."},
+    },
+    "spec": {
+        "nodeSelector": {"kubernetes.io/os": "linux"},
+        "containers": [
+            {
+                "name": "test",
+                "image": "pause:3.10",
+                "env": [{"name": "DRY_RUN", "value": "true"}],
+                "ports": [{"name": "http", "containerPort": 8080}],
+                "resources": {"requests": _AMOUNTS, "limits": _AMOUNTS},
+                "securityContext": _RESTRICTED,
+            }
+        ],
+    },
+}
+"""Webhooks add to the maps and lists that most pods have, and their patches fail for a pod without them."""
 
 
 async def leader_leases(client: KubeClient) -> dict[str, LeaderLease]:
@@ -45,10 +68,8 @@ async def lease_refusal(client: KubeClient, name: str) -> str:
 
 async def pod_refusal(client: KubeClient) -> str:
     """Create a pod as a dry run, and return the API server's error; empty if it admits the pod, or if a policy denies it."""
-    container = {"name": "test", "image": "pause", "securityContext": _RESTRICTED}
-    pod = {"metadata": {"name": "sealcluster-test"}, "spec": {"containers": [container]}}
     try:
-        await client.create(PODS, pod, "default", dry_run=True)
+        await client.create(PODS, _ORDINARY_POD, "default", dry_run=True)
     except (Conflict, NotFound, Refused):  # admission has come to a decision, so it works
         return ""
     except Unavailable as error:

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import logging
 import re
+from collections.abc import Sequence
 from dataclasses import replace
 from urllib.parse import urlencode
 
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.errors import SealError
-from sealcluster.core.network_facts import FLANNEL, KUBE_PROXY, NetworkObjects, UnreadyPod
+from sealcluster.core.network_facts import COREDNS, FLANNEL, KUBE_PROXY, NetworkObjects, UnreadyPod
 from sealcluster.core.objects import Object, PodProblem, condition, printable
 from sealcluster.core.redact import Redactor
+from sealcluster.kube.canary import read_canary
 from sealcluster.kube.client import ONLY_METADATA, KubeClient
 from sealcluster.kube.resources import DAEMON_SETS, ENDPOINT_SLICES, EVENTS, NETWORK_POLICIES, PODS, SERVICES
 
@@ -36,7 +38,7 @@ _PLAIN_AGENT = "kube-network-policies"
 
 
 async def network_objects(client: KubeClient) -> NetworkObjects:
-    """Read the network's objects. Pods are listed only for a DaemonSet that has unavailable ones."""
+    """Read the network's objects. Pods are listed only for a workload that has unavailable ones."""
     daemon_sets: dict[str, Object] = {}
     agents: set[str] = set()
     async for found in client.pages(DAEMON_SETS):
@@ -63,6 +65,8 @@ async def network_objects(client: KubeClient) -> NetworkObjects:
         policy_namespaces=tuple(sorted(policy_namespaces)),
         has_other_policies=bool(agents - {_PLAIN_AGENT}),
         ignored_policy=policies[0] if policies and not agents else "",
+        failing_dns_pods=() if _are_all_ready(slices) else await _failing_dns_pods(client),
+        canary=await read_canary(client),
     )
 
 
@@ -121,22 +125,40 @@ def _ready_endpoints(endpoint_slice: Object) -> list[tuple[str, str]]:
 
 
 async def _unready_pods(client: KubeClient, daemon_set: Object) -> list[UnreadyPod]:
-    """List the DaemonSet's pods that are not ready. Only the first that crashes is asked for its log."""
+    """List the DaemonSet's pods that are not ready."""
     labels = ",".join(f"{key}={value}" for key, value in (daemon_set["spec"]["selector"].get("matchLabels") or {}).items())
-    found, crashed = [], []
+    unready = []
     async for pod in client.pages(PODS, daemon_set["metadata"]["namespace"], labels=labels):
         owned = any(owner.get("uid") == daemon_set["metadata"]["uid"] for owner in pod["metadata"].get("ownerReferences") or ())
-        if not owned or is_ready(pod) or has_ended(pod):
-            continue
+        if owned and not is_ready(pod) and not has_ended(pod):
+            unready.append(pod)
+    return await _with_errors(client, _full_name(daemon_set), unready)
+
+
+def _are_all_ready(slices: Sequence[Object]) -> bool:
+    """Return True if a Service has endpoints, and each is ready."""
+    states = [(each.get("conditions") or {}).get("ready") for found in slices for each in found.get("endpoints") or ()]
+    return bool(states) and False not in states
+
+
+async def _failing_dns_pods(client: KubeClient) -> tuple[UnreadyPod, ...]:
+    """List the pods of cluster DNS that have an error of their own."""
+    pods = client.pages(PODS, SYSTEM, labels="k8s-app=kube-dns")
+    failing = [pod async for pod in pods if any(pod_error(pod)) and not has_ended(pod)]
+    return tuple(await _with_errors(client, COREDNS, failing))
+
+
+async def _with_errors(client: KubeClient, workload: str, pods: Sequence[Object]) -> list[UnreadyPod]:
+    """Describe unready pods of the workload ``namespace/name``. Only the first that crashes is asked for its log."""
+    found, crashed = [], []
+    for pod in pods:
         error, container = pod_error(pod)
-        found.append(
-            UnreadyPod(_full_name(daemon_set), printable(pod["metadata"]["name"]), printable(pod["spec"].get("nodeName") or ""), error)
-        )
+        found.append(UnreadyPod(workload, printable(pod["metadata"]["name"]), printable(pod["spec"].get("nodeName") or ""), error))
         if container:
             crashed.append((found[-1].node, len(found) - 1, pod["metadata"]["name"], container))
     if crashed:
         _, index, name, container = min(crashed)
-        line = await _last_line(client, daemon_set["metadata"]["namespace"], name, container)
+        line = await _last_line(client, workload.partition("/")[0], name, container)
         found[index] = replace(found[index], error=f"{found[index].error}: {line}")
     return found
 

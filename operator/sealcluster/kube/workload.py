@@ -25,11 +25,13 @@ from sealcluster.core.objects import Object, ObjectId
 from sealcluster.core.ports import PKI, ApiServer, Clock, DrainPods, HostTarget, SshWay
 from sealcluster.core.ports.workload import OFF_FOR_GOOD, Remains
 from sealcluster.kube import bootstrap_tokens, discovery
+from sealcluster.kube.canary import write_canary
 from sealcluster.kube.client import KubeClient, on_conflict
 from sealcluster.kube.deprecated_apis import requested_apis
 from sealcluster.kube.dns import DnsPlacement, move_pod
 from sealcluster.kube.drain import evict_round
 from sealcluster.kube.errors import Conflict, NotFound, Unavailable
+from sealcluster.kube.kubelets import KUBELET_SECONDS, kubelet_error
 from sealcluster.kube.leader_leases import leader_leases, lease_refusal, pod_refusal
 from sealcluster.kube.lost_node import free_round, pods_on, remove_our_taint
 from sealcluster.kube.named_images import named_images
@@ -142,6 +144,14 @@ class KubeWorkload:
         """Return the error with which the API server fails to admit a new pod; empty if it does not."""
         return await self._call(pod_refusal, attempts=1, seconds=ADMISSION_SECONDS)
 
+    async def write_canary(self, version: str, ports: tuple[int, ...], api_port: int) -> str:
+        """Create, change or delete the canary Service, and return why that is refused; empty if it is not."""
+        return await self._call(lambda client: write_canary(client, version, ports, api_port), attempts=1)
+
+    async def kubelet_error(self, host: str, node: str) -> str:
+        """Return why the API server on this host does not reach the Node's kubelet; empty if it does."""
+        return await kubelet_error(await self._client_of(host, "asking the API server", KUBELET_SECONDS), node)
+
     async def kubeadm_version(self) -> str:
         """`kubernetesVersion` in the ConfigMap kubeadm-config; empty if it names none."""
         found = await self._call(lambda client: client.find(CONFIGMAPS, "kubeadm-config", "kube-system"))
@@ -151,12 +161,17 @@ class KubeWorkload:
 
     async def deprecated_apis(self, host: str) -> frozenset[DeprecatedApi]:
         """Return the deprecated APIs that were requested from the API server on this host. No other one can answer for it."""
+        client = await self._client_of(host, "reading the metrics", REQUEST_SECONDS)
+        return requested_apis(await client.raw("/metrics"))
+
+    async def _client_of(self, host: str, doing: str, seconds: float) -> KubeClient:
+        """Return a client that asks only the API server on this host, and only once."""
         endpoint = next((endpoint for endpoint in self._endpoints if endpoint.host == host), None)
         if endpoint is None:
-            raise TransientError(f"reading the metrics of {host}: it is no control-plane host", reason=Reason.ENDPOINT_UNREACHABLE)
+            raise TransientError(f"{doing} of {host}: it is no control-plane host", reason=Reason.ENDPOINT_UNREACHABLE)
         transport, _ = await self._session()
         self._offer_tunnels(transport)
-        return requested_apis(await KubeClient(transport, server=_url(endpoint), timeout=REQUEST_SECONDS, attempts=1).raw("/metrics"))
+        return KubeClient(transport, server=_url(endpoint), timeout=seconds, attempts=1)
 
     @_with_client
     async def change_kubeadm_configuration(self, client: KubeClient, change: Callable[[str], str]) -> None:

@@ -43,7 +43,7 @@ _WORDS = {
     _RESTORE: "a later restore of etcd",
 }
 """The words with which a message names a part of the records that differs."""
-_OF_THE_MANAGER = ("adopt", "pullSecretRefs", "ssh", "installPackages", "hostRepair", "deletionPolicy", "paused")
+_OF_THE_MANAGER = ("adopt", "pullSecretRefs", "ssh", "installPackages", "hostRepair", "healthChecks", "deletionPolicy", "paused")
 """Fields of the spec that tell how this manager works."""
 _SETTINGS = tuple(field.alias for field in SealClusterSpec.model_fields.values() if field.alias not in (None, "hosts", *_OF_THE_MANAGER))
 """All other fields but the hosts. They shape the cluster, and so does a field that is added later."""

@@ -338,7 +338,7 @@ def _unhealthy(view: ClusterView, details: Mapping[C, ConditionValue]) -> str:
         return view.first_unhealthy
     kind = first_failing(details, (kind for kind in HEALTH if kind is not C.SPEC_VALID))
     if kind is C.NETWORK_HEALTHY:
-        return f"the pod network: {view.network.doubt}"
+        return f"the pod network: {view.network.kubelet_fault or view.network.doubt}"
     if kind is C.GUESTS_APPLIED and unready_add_on(view) == details[kind]:
         return details[kind].message
     return "" if kind is None else f"the condition {kind.value}"
@@ -440,7 +440,8 @@ def _control_plane(view: ClusterView) -> dict[C, ConditionValue]:
     )
     found[C.ETCD_HEALTHY] = _etcd(view)
     found[C.WORKERS_READY] = _nodes(view, view.workers, "worker")
-    if found[C.WORKERS_READY].status is ConditionStatus.TRUE and view.cluster.reachable and not view.cluster.dns_ready:
+    lacks_dns_without_cause = view.cluster.reachable and not view.cluster.dns_ready and not view.network.faults
+    if found[C.WORKERS_READY].status is ConditionStatus.TRUE and lacks_dns_without_cause:
         found[C.WORKERS_READY] = ConditionValue.false(Reason.NODES_NOT_READY, "no CoreDNS pod is Ready, so that no name can be resolved")
     return found
 
@@ -477,8 +478,8 @@ def _why_unready(view: ClusterView, names: Sequence[str]) -> str:
 def _network(view: ClusterView) -> ConditionValue:
     """Return whether the pod network, Services and DNS work."""
     verdict = view.network
-    if verdict.faults:
-        return ConditionValue.false(Reason.NETWORK_UNHEALTHY, verdict.fault)
+    if faults := "; ".join(filter(None, (verdict.fault, verdict.kubelet_fault))):
+        return ConditionValue.false(Reason.NETWORK_UNHEALTHY, faults)
     if verdict.doubt and verdict.built_in:
         return ConditionValue.false(Reason.PROVISIONING, f"it is being checked: {verdict.doubt}")
     if verdict.doubt:

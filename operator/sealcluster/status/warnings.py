@@ -46,6 +46,11 @@ def _warnings(view: ClusterView) -> Iterator[str]:
             f"nothing enforces NetworkPolicies such as {view.network.ignored_policy}, because Flannel runs alone: "
             "add the add-on kube-network-policies, which turns all of them on"
         )
+    if view.network.canary_obstacle:
+        yield (
+            f"nothing tests whether changes of Services reach the hosts: {view.network.canary_obstacle}; "
+            "remove that cause, or set spec.healthChecks.services to false"
+        )
     yield from copy_warnings(view)
     yield from volume_warnings(view)
     yield from value_warnings(view)

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from sealcluster.core.network_facts import NetworkQuery, Outcome, PodProbe
+from sealcluster.core.network_facts import Canary, NetworkQuery, Outcome, PodProbe
 from sealcluster.host.network_probe import parse_pod_probe, parse_probe, probe_lines
 from sealcluster.host.scripts import STRICT, load
 
@@ -182,3 +182,10 @@ def test_what_the_first_cni_configuration_needs_must_be_where_containerd_looks(p
     (tmp_path / "srv").mkdir()
     (tmp_path / "opt/cni/bin").rename(tmp_path / "srv/b")
     assert of_pods(host, tmp_path).missing == ()
+
+
+@pytest.mark.parametrize(
+    ("ports", "expected"), [((442, 443), Outcome.ANSWERED), ((443, 444), Outcome.ANSWERED), ((444, 445), Outcome.SILENT)]
+)
+def test_either_port_of_the_canary_will_do_but_a_refusal_will_not(pair, ports, expected):
+    assert probe(pair[0], canary=Canary("1", ports, PEER)) == [expected]

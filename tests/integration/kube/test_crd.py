@@ -124,6 +124,7 @@ def test_everything_else_can_be_changed(seal_plane: Plane) -> None:
     change = {
         "paused": True,
         "installPackages": True,
+        "healthChecks": {"admission": False, "services": False, "kubelets": False},
         "deletionPolicy": "Reset",
         "hosts": [
             {"name": "m2", "address": "10.0.0.9", "roles": ["control-plane", "registry"], "labels": {"a": "b"}, "taints": []},

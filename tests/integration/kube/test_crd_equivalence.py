@@ -150,6 +150,9 @@ SECTIONS: dict[str, st.SearchStrategy[Any]] = {
     "deletionPolicy": some("Retain", "Reset", "retain"),
     "paused": FLAGS,
     "installPackages": FLAGS,
+    "healthChecks.admission": FLAGS,
+    "healthChecks.services": FLAGS,
+    "healthChecks.kubelets": FLAGS,
 }
 
 

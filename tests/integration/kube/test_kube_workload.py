@@ -440,7 +440,7 @@ async def test_a_dead_webhook_refuses_the_test_pod_and_a_policy_does_not(workloa
     if await client.find(ACCOUNTS, "default", "default") is None:
         await client.create(ACCOUNTS, {"metadata": {"name": "default"}}, "default")
     assert await workload.pod_refusal() == ""
-    assert await client.find(PODS, "sealcluster-test", "default") is None
+    assert [pod async for pod in client.pages(PODS, "default", labels="app=sealcluster-test")] == []
     async with AsyncExitStack() as cleanup:
         await client.create(quotas, {"metadata": {"name": "none"}, "spec": {"hard": {"pods": "0"}}}, "default")
         cleanup.push_async_callback(client.delete, quotas, "none", "default")

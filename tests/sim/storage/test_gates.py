@@ -179,6 +179,10 @@ def test_an_idle_cluster_reads_neither_volumes_nor_gates(monkeypatch, gates):
         calls["dry runs"] += 1
         return ""
 
+    async def counted_kubelet(_workload, _host, _node):
+        calls["kubelets"] += 1
+        return ""
+
     async def counted(workload):
         calls["requests"] += 1
         await latency(workload)
@@ -190,9 +194,14 @@ def test_an_idle_cluster_reads_neither_volumes_nor_gates(monkeypatch, gates):
         monkeypatch.setattr(ModelWorkload, "_latency", counted)
         monkeypatch.setattr(ModelWorkload, "leader_leases", counted_leases)
         monkeypatch.setattr(ModelWorkload, "pod_refusal", counted_dry_run)
+        monkeypatch.setattr(ModelWorkload, "kubelet_error", counted_kubelet)
+        earlier_writes = len(sim.kube.canary_history)
         await asyncio.sleep(30 * MINUTE)
+        writes = len(sim.kube.canary_history) - earlier_writes
+        assert 0 < writes <= 30  # one a minute shows that hosts follow changes of Services
+        assert 0 < calls["kubelets"] <= 30 * len(HOSTS)
         assert 0 < calls["dry runs"] <= 30  # one a minute shows that the API server admits pods
         assert 0 < calls["leases"] <= 40  # one reading in 45 seconds shows that scheduler and controller manager work
-        assert 0 < calls["requests"] - calls["leases"] <= IDLE_CALLS
+        assert 0 < calls["requests"] - calls["leases"] - writes <= IDLE_CALLS
 
     simulate(cluster(*HOSTS, rollout={"gates": gates}), scenario)

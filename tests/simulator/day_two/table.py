@@ -113,6 +113,9 @@ OPERATIONS: dict[str, Operation] = {
     "unmounted-etcd": Operation(faults.unmount_etcd, once=True),
     "closed-tunnel": Operation(faults.close_tunnel, _WITH_FLANNEL, hosts=2),
     "no-forwarding": Operation(faults.stop_forwarding, _WITH_FLANNEL, hosts=2),
+    "closed-kubelet": Operation(faults.close_kubelet_port, once=True, weight=0.5),
+    "stale-proxy": Operation(faults.deafen_proxy, once=True, weight=0.5),
+    "mistyped-corefile": Operation(faults.mistype_corefile, once=True, weight=0.5),
     "deleted-network": Operation(faults.delete_network, _WITH_FLANNEL),
     # missing inputs
     "sources": Operation(inputs.switch_sources, weight=2),

@@ -130,6 +130,10 @@ class ModelKube:
     """A fault: the error with which the API server answers every new pod."""
     dead_webhook: str = ""
     """A fault: the name of an admission webhook that gets the writes of Leases and does not answer."""
+    canary_history: list[tuple[float, tuple[int, ...]]] = field(default_factory=list)
+    """When the canary Service was written, and its ports since then. Without ports it does not exist."""
+    service_refusal: str = ""
+    """A fault: the words with which a quota or a policy refuses each write of a Service."""
     _uids: int = 0
     _names_by_subnet: dict[str, str] = field(default_factory=dict)
 
@@ -167,6 +171,10 @@ class ModelKube:
         for place, name in enumerate(self.dns_nodes if able else ()):
             if name not in self.nodes:
                 self.dns_nodes[place] = min(able, key=self.dns_nodes.count)
+
+    def canary_ports(self, moment: float) -> tuple[int, ...]:
+        """Return the ports that the canary Service had at this time."""
+        return next((ports for since, ports in reversed(self.canary_history) if since <= moment), ())
 
     def token_valid(self, token: str, now: float) -> bool:
         """True if the API accepts this bootstrap token."""

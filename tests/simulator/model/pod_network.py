@@ -7,13 +7,25 @@ import ipaddress
 from dataclasses import dataclass, field
 from functools import lru_cache
 
-from sealcluster.core.network_facts import FLANNEL, KUBE_PROXY, NetworkObjects, NetworkProbe, NetworkQuery, Outcome, PodProbe, UnreadyPod
+from sealcluster.core.network_facts import (
+    COREDNS,
+    FLANNEL,
+    KUBE_PROXY,
+    Canary,
+    NetworkObjects,
+    NetworkProbe,
+    NetworkQuery,
+    Outcome,
+    PodProbe,
+    UnreadyPod,
+)
 from simulator.model.kube import ModelKube, ModelNode
 from simulator.model.machine import Machine
 from simulator.model.network import Network
 from simulator.model.timing import Timing
 
 DNS_ADDRESS = "10.96.0.10"
+CANARY_ADDRESS = "10.96.1.7"
 PROBE_TIMEOUT = 3.6
 """Seconds that a probe takes if anything is silent."""
 
@@ -66,6 +78,28 @@ class PodNetwork:
     """True if cluster DNS answers, but knows no Service."""
     lost_probes: int = 0
     """Number of the next probes that are lost as a whole."""
+    slow_proxies: dict[str, float] = field(default_factory=dict)
+    """The seconds after which a machine's kube-proxy applies a change."""
+    closed_kubelets: set[str] = field(default_factory=set)
+    """Machines whose firewall drops the kubelet's port."""
+    slow_kubelets: dict[str, float] = field(default_factory=dict)
+    """The seconds after which a machine's kubelet answers an API server."""
+    dns_crash: str = ""
+    """The last line with which every pod of cluster DNS crashes."""
+    _deaf_since: dict[str, float] = field(default_factory=dict)
+
+    def follows_services(self, machine: Machine) -> bool:
+        """Return True unless the machine's kube-proxy hangs or has lost the API. Its rules stay then."""
+        return "kube-proxy" not in machine.units.refusals
+
+    def _known_canary_ports(self, machine: Machine, kube: ModelKube, now: float) -> tuple[int, ...]:
+        """Return the ports of the canary for which the machine has rules."""
+        if self.follows_services(machine):
+            self._deaf_since.pop(machine.name, None)
+        else:
+            self._deaf_since.setdefault(machine.name, now)
+        heard_until = self._deaf_since.get(machine.name, now)
+        return kube.canary_ports(heard_until - self.slow_proxies.get(machine.name, 1.0))
 
     def start_agent(self, machine: Machine, node: ModelNode, kube: ModelKube, now: float) -> None:
         """Start the agent of a machine whose kubelet reaches the API, unless it runs or cannot."""
@@ -104,6 +138,9 @@ class PodNetwork:
 
     def dns_nodes(self, kube: ModelKube) -> list[ModelNode]:
         """Return the Nodes with a ready pod of cluster DNS."""
+        return [] if self.dns_crash else self._nodes_for_dns(kube)
+
+    def _nodes_for_dns(self, kube: ModelKube) -> list[ModelNode]:
         found = []
         for node in kube.nodes.values() if "coredns" not in kube.deleted_addons else ():
             if node.ready and not node.unschedulable and node.pod_subnet:
@@ -121,6 +158,8 @@ class PodNetwork:
                 pods.append(UnreadyPod(KUBE_PROXY, f"kube-proxy-{node.name}", node.name))
             if has_agents and (line := self.crashing_agents.get(node.machine)):
                 pods.append(UnreadyPod(FLANNEL, f"kube-flannel-ds-{node.name}", node.name, f"keeps crashing (exit code 1): {line}"))
+        error, ports = f"keeps crashing (exit code 1): {self.dns_crash}", kube.canary_ports(now)
+        crashing = self._nodes_for_dns(kube) if self.dns_crash else ()
         return NetworkObjects(
             daemon_sets=frozenset({KUBE_PROXY, FLANNEL} if has_agents else {KUBE_PROXY})
             - {f"kube-system/{name}" for name in kube.deleted_addons},
@@ -130,6 +169,8 @@ class PodNetwork:
             dns_pods=tuple((_address(node.pod_subnet, 2), node.name) for node in self.dns_nodes(kube)),
             dns_has_policies=self._dns_is_closed,
             policy_namespaces=tuple(sorted(self.denying_namespaces | ({"kube-system"} if self.dns_policy else set()))),
+            failing_dns_pods=tuple(UnreadyPod(COREDNS, f"coredns-{node.name}", node.name, error) for node in crashing),
+            canary=Canary(str(len(kube.canary_history)), ports, CANARY_ADDRESS) if ports else None,
         )
 
     @property
@@ -166,10 +207,17 @@ class PodNetwork:
         has_rules = kube.proxies.get(machine.name, now) <= now and machine.name not in self.broken_proxies
         if has_rules and api_answers:
             outcomes[query.service] = Outcome.ANSWERED
+            outcomes |= self._probe_canary(machine, kube, query.canary, now)
         allowed = (node for node in self.dns_nodes(kube) if node is own or (not self._dns_is_closed and self.forwards(node.machine)))
         if query.dns and has_rules and any(self.connects(own, node, now) for node in allowed):
             outcomes[query.dns] = Outcome.WRONG if self.dns_wrong else Outcome.ANSWERED
         return outcomes
+
+    def _probe_canary(self, machine: Machine, kube: ModelKube, canary: Canary | None, now: float) -> NetworkProbe:
+        if canary is None:
+            return {}
+        has_rule = not set(canary.ports).isdisjoint(self._known_canary_ports(machine, kube, now))
+        return {canary.address: Outcome.ANSWERED if has_rule else Outcome.SILENT}
 
     def _probe_pod(self, own: ModelNode, kube: ModelKube, address: str, now: float) -> Outcome:
         prefix, _, last = address.rpartition(".")

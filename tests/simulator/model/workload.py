@@ -64,7 +64,8 @@ class ModelWorkload:
         data = self._model.control_planes.etcd_of(machine, kube).mark(self._model.now())
         kube = self._model.control_planes.stray_on(machine) or kube
         nodes = {name: _facts(node) for name, node in kube.nodes.items()}
-        dns = any(node.ready for node in kube.nodes.values()) and not self._model.control_planes.pod_network.dns_starting
+        pods = self._model.control_planes.pod_network
+        dns = any(node.ready for node in kube.nodes.values()) and not pods.dns_starting and not pods.dns_crash
         return ClusterFacts(
             crowded_dns=_crowded_dns(kube),
             reachable=True,
@@ -132,6 +133,32 @@ class ModelWorkload:
     async def pod_refusal(self) -> str:
         """What a dry run of a new pod answers."""
         return (await self._kube("creating a pod")).pod_refusal
+
+    async def write_canary(self, version: str, ports: tuple[int, ...], api_port: int) -> str:
+        """Write the canary Service, unless somebody else has done so since it was read."""
+        kube, now = await self._writable("writing a Service", reads_nodes=False), self._model.now()
+        present = str(len(kube.canary_history)) if kube.canary_ports(now) else ""
+        if version == present and not kube.service_refusal:
+            kube.canary_history.append((now, ports))
+        return kube.service_refusal
+
+    async def kubelet_error(self, host: str, node: str) -> str:
+        """What the API server on this host answers to a request for the Node's kubelet."""
+        await self._latency()
+        planes, network = self._model.control_planes, self._model.network
+        kube = planes.by_ca.get(self._ca)
+        only_that_host = ModelWorkload(self._parent, tuple(each for each in self._endpoints if each.host == host), self._ca)
+        server = only_that_host._ready(kube).get(host)
+        if kube is None or server is None or self._parent.failing:
+            raise TransientError(f"asking the API server of {host}: no answer", reason=Reason.ENDPOINT_UNREACHABLE)
+        machine = self._model.machine(self._node(kube, node).machine)
+        is_closed = machine.name in planes.pod_network.closed_kubelets or network.closes(server, machine, 10250)
+        answers = not is_closed and network.reaches(server, machine) and machine.units.answers("kubelet")
+        await asyncio.sleep(planes.pod_network.slow_kubelets.get(machine.name, 0) if answers else 30)
+        if not answers:
+            return f"error trying to reach service: dial tcp {machine.address}:10250: i/o timeout"
+        awaits_certificate = node not in kube.serving and any(each.node == node for each in kube.serving_requests.values())
+        return "error trying to reach service: remote error: tls: internal error" if awaits_certificate else ""
 
     async def kubeadm_version(self) -> str:
         """The version in kubeadm's stored configuration."""

@@ -119,6 +119,9 @@ AROUND: dict[str, Fault] = {
     "cut-link": lambda world, machine: _add(world.model.network.cut, machine),
     "dead-switch-port": lambda world, machine: _add(world.model.network.isolated, machine),
     "closed-tunnel": lambda world, machine: _add(world.model.control_planes.pod_network.closed_tunnels, machine),
+    "closed-kubelet": lambda world, machine: _add(world.model.control_planes.pod_network.closed_kubelets, machine),
+    "mistyped-corefile": lambda world, _machine: _set(world.model.control_planes.pod_network, "dns_crash", "Unknown directive 'erors'"),
+    "stale-proxy": partial(_sicken, Sickness("kube-proxy", "stale", "restart")),
 }
 """Faults whose cause is not in the kubelet or containerd."""
 LATENT: dict[str, Fault] = {

@@ -4,7 +4,7 @@ import pytest
 
 from sealcluster.core.facts import LeaderLease
 from sealcluster.kube.client import KubeClient
-from sealcluster.kube.leader_leases import leader_leases, lease_refusal
+from sealcluster.kube.leader_leases import leader_leases, lease_refusal, pod_refusal
 from unit.kube.scripted_api import refusal
 
 SCHEDULER = {"metadata": {"name": "kube-scheduler"}, "spec": {"renewTime": "1970-01-01T00:01:40.500000Z", "leaseDurationSeconds": 15}}
@@ -30,3 +30,17 @@ async def test_a_dry_run_names_the_webhook_that_refuses_the_renewal(api, answer,
     said = await lease_refusal(KubeClient(api.transport, attempts=1), "kube-scheduler")
     assert ("gate.example" in said) is is_named
     assert "dryRun" in str(api.asked[-1])
+
+
+async def test_the_test_pod_has_what_the_patches_of_webhooks_add_to(api):
+    assert await pod_refusal(KubeClient(api.transport)) == ""
+    (asked,) = api.asked
+    (container,) = asked.body["spec"]["containers"]
+    assert asked.query["dryRun"] == "All"
+    assert all(asked.body["metadata"][field] for field in ("labels", "annotations", "generateName"))
+    assert all((container["env"], container["ports"], container["resources"]["requests"], container["resources"]["limits"]))
+
+
+async def test_a_dead_webhook_refuses_the_test_pod(api):
+    api.will(refusal(500, "InternalError", 'failed calling webhook "label.example.com": connection refused'))
+    assert "label.example.com" in await pod_refusal(KubeClient(api.transport, attempts=1))

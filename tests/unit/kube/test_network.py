@@ -86,3 +86,15 @@ async def test_a_failed_pod_explains_only_a_job(api, kind, is_named):
     api.will((200, {"items": [failed]}), 404)
     problem = await first_pod_error(KubeClient(api.transport), {"kind": kind, "metadata": {"namespace": "shop"}, "spec": SELECTOR})
     assert (problem is not None) == is_named
+
+
+@pytest.mark.parametrize("ready", [(), (False, False), (True, False)])
+async def test_a_pod_of_coredns_that_crashes_is_named_with_its_own_error(api, ready):
+    endpoints = [{"addresses": ["100.64.0.2"], "conditions": {"ready": each}} for each in ready]
+    starting = {"metadata": {"name": "coredns-a"}, "spec": {"nodeName": "w1"}}
+    crashing = {**starting, "status": {"containerStatuses": [{"name": "coredns", "state": CRASHED}]}}
+    error = "/etc/coredns/Corefile:3 - Error during parsing: Unknown directive 'erors'"
+    api.will(200, 404, (200, {"items": [{"endpoints": endpoints}]}), 200, (200, {"items": [starting, crashing]}), (200, error))
+    (found,) = (await network_objects(KubeClient(api.transport))).failing_dns_pods
+    assert found.node == "w1"
+    assert error in found.error

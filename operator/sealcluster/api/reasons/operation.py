@@ -218,7 +218,8 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.NETWORK_UNHEALTHY: for_cluster(
         C.NETWORK_HEALTHY,
         DEGRADED,
-        "Pods do not reach each other, a Service or cluster DNS does not answer, or a pod of kube-proxy or of the pod network fails.",
+        "Pods do not reach each other, a Service or cluster DNS does not answer, a pod of CoreDNS, kube-proxy or the pod network fails, "
+        "or an API server does not reach a kubelet.",
         "Remove the cause that the message names. Ready then returns by itself. If objects of the pod network were deleted, retry.",
     ),
     Reason.SETTINGS_FAILED: for_host(

@@ -61,6 +61,12 @@ class Workload(Protocol):
     async def pod_refusal(self) -> str:
         """The error with which the API server fails to admit a new pod. It changes nothing, and a policy's denial is no error."""
 
+    async def write_canary(self, version: str, ports: tuple[int, ...], api_port: int) -> str:
+        """Give this version of the canary Service these ports, and return why that is refused. No version creates it, and no ports delete it."""
+
+    async def kubelet_error(self, host: str, node: str) -> str:
+        """Return why the API server on this host does not reach the Node's kubelet; empty if it does."""
+
     async def kubeadm_version(self) -> str:
         """The Kubernetes version in kubeadm's stored configuration; empty if it names none."""
 

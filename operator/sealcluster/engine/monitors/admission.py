@@ -21,6 +21,9 @@ class AdmissionMonitor:
 
     async def observe(self, view: ClusterView) -> str:
         """Return `ClusterFacts.pod_refusal`."""
+        if not view.spec.checks.admission:
+            self._since = None
+            return ""
         found = await self._refusal.get(lambda: self._read(view))
         return "" if found is UNKNOWN else found
 

@@ -11,7 +11,7 @@ from sealcluster.core.activities import running_restore
 from sealcluster.core.facts import ClusterFacts, HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, NETWORK_CHANGING_JOBS
-from sealcluster.core.network_facts import NetworkObjects, NetworkQuery, Outcome, PodProbe, UnreadyPod
+from sealcluster.core.network_facts import KUBE_PROXY, Canary, NetworkObjects, NetworkQuery, Outcome, PodProbe, UnreadyPod
 from sealcluster.core.pod_network import Finding, NetworkEvidence, NetworkVerdict, Target, is_missing, judge
 from sealcluster.core.state import StateRecord
 from sealcluster.pki.leaf_certificates import service_address
@@ -60,6 +60,7 @@ class _Host:
     findings: tuple[Finding, ...] = ()
     streaks: dict[str, _Streak] = field(default_factory=dict)
     """By the key of the finding."""
+    misses_changes: bool = False
 
     @property
     def cut_off_since(self) -> float:
@@ -96,7 +97,7 @@ class NetworkMonitor:
 
     __slots__ = (
         "_established", "_hosts", "_inputs", "_objects", "_objects_at", "_places", "_pods", "_probed_at", "_ring",
-        "_verdict", "changing", "conclusive",
+        "_unreached", "_verdict", "changing", "conclusive",
     )  # fmt: skip
 
     def __init__(self) -> None:
@@ -112,6 +113,8 @@ class NetworkMonitor:
         self._objects: NetworkObjects | None = None
         self._objects_at = self._probed_at = float("-inf")
         self._pods: dict[tuple[str, str], _Streak] = {}
+        self._unreached: Mapping[str, str] = {}
+        """By host, why an API server does not reach its kubelet."""
         self._established = False
         """True once the network was seen to work, until a host is added or changes."""
         self._verdict: NetworkVerdict | None = None
@@ -151,6 +154,17 @@ class NetworkMonitor:
         if (host := self._hosts.get(name)) is not None:
             self._hosts[name] = _Host(host.identity, host.addresses, host.changed_at)
 
+    @property
+    def hosts_in_service(self) -> list[str]:
+        """The hosts that answer, and whose network should work."""
+        return [name for name in self._ring if name in self._hosts]
+
+    def saw_kubelets(self, unreached: Mapping[str, str]) -> None:
+        """Record, by host, why an API server keeps failing to reach its kubelet."""
+        if unreached != self._unreached:
+            self._unreached = unreached
+            self._verdict = None
+
     # --- the API's objects -------------------------------------------------------------------------------------
     def objects_due(self, now: float) -> bool:
         """Return True if the next observation of the cluster's API has to read the network's objects."""
@@ -163,6 +177,10 @@ class NetworkMonitor:
             return False
         if not self._established or self._pods or any(self._suspects()):
             return True
+        if not self._inputs.cluster.dns_ready:
+            return True
+        if any(host.misses_changes for host in self._hosts.values()):  # somebody may have changed or deleted the canary
+            return True
         return age >= ROUTINE and self._probed_at > self._objects_at
 
     def saw_objects(self, objects: NetworkObjects, now: float) -> None:
@@ -172,7 +190,7 @@ class NetworkMonitor:
         self._objects_at = now
         self._verdict = None
         patience_by_pod = {}
-        for pod in objects.unready_pods:
+        for pod in (*objects.unready_pods, *objects.failing_dns_pods):
             if self._should_be_ready(pod):
                 patience_by_pod[pod.daemon_set, pod.node] = self._patience if pod.error else PATIENCE_WITHOUT_ERROR
         if is_missing(objects, built_in=self._inputs.built_in):
@@ -220,18 +238,28 @@ class NetworkMonitor:
         targets = dict(self._remote_targets(name))
         service = service_address(network.service_subnet)
         dns_name = f"kubernetes.default.svc.{network.dns_domain}"
-        query = NetworkQuery(tuple(targets), service, self._dns_address, dns_name, self._objects.policy_namespaces)
+        query = NetworkQuery(tuple(targets), service, self._dns_address, dns_name, self._objects.policy_namespaces, self._canary(now))
         targets[service] = Target.SERVICE, ""
         if query.dns:
             targets[self._objects.dns_address] = Target.DNS, ""
         return Probe(query, targets)
+
+    def _canary(self, now: float) -> Canary | None:
+        """Return the canary if every host has had the time to learn one of its ports."""
+        assert self._inputs is not None and self._objects is not None
+        canary = self._objects.canary
+        if canary is None or not canary.address or len(canary.ports) < 2:
+            return None
+        is_wanted = self._inputs.spec.checks.services and KUBE_PROXY in self._objects.daemon_sets
+        may_have_changed_twice = self.conclusive and now - self._objects_at >= ROUTINE  # by an operator beside this command
+        return canary if is_wanted and not may_have_changed_twice else None
 
     def _is_probe_due(self, name: str, now: float) -> bool:
         """Return True unless the host has a recent probe that needs no repetition yet."""
         host = self._hosts.get(name)
         if host is None or now - host.probed_at >= ROUTINE:
             return True
-        return self.conclusive or self._needs_another(name, now)
+        return self.conclusive or host.misses_changes or self._needs_another(name, now)
 
     @property
     def _dns_address(self) -> str:
@@ -292,6 +320,7 @@ class NetworkMonitor:
             self._established = False
             self._verdict = None
         host.addresses = facts.addresses
+        host.misses_changes = facts.misses_service_changes
         if probe is not None and facts.network_probe is not None:
             self._saw_probe(host, probe, _findings(name, probe, facts.network_probe, facts.pod_probe or PodProbe()), now)
 
@@ -385,7 +414,7 @@ class NetworkMonitor:
         inputs = self._inputs
         if inputs is None or not inputs.cluster.reachable or running_restore(inputs.state):
             return NetworkVerdict()
-        hosts = {name: self._hosts[name] for name in self._ring if name in self._hosts}
+        hosts = {name: self._hosts[name] for name in self.hosts_in_service}
         if self._objects is None:
             doubt = "its objects have not been read yet" if hosts else ""
             return NetworkVerdict(doubt=doubt, built_in=inputs.built_in)
@@ -397,6 +426,7 @@ class NetworkMonitor:
             streak = self._pods.get((pod.daemon_set, pod.node))
             if streak is not None and pod.node in self._hosts and self._should_be_ready(pod):
                 unready_pods.append((pod, streak.lasting))
+        dns_pods = (pod for pod in self._objects.failing_dns_pods if pod.node in hosts)
         evidence = NetworkEvidence(
             self._objects,
             inputs.built_in,
@@ -404,9 +434,15 @@ class NetworkMonitor:
             unprobed=[name for name, host in hosts.items() if self._is_unprobed(host)],
             findings=findings,
             unready_pods=unready_pods,
-            missing_is_lasting=_MISSING in self._pods and self._pods[_MISSING].lasting,
+            missing_is_lasting=self._is_lasting(_MISSING),
+            failing_dns_pods=[pod for pod in dns_pods if self._is_lasting((pod.daemon_set, pod.node))],
+            kubelet_faults=[fault for name, fault in self._unreached.items() if name in hosts],
         )
         return judge(evidence, established=self._established)
+
+    def _is_lasting(self, pod: tuple[str, str]) -> bool:
+        """Return True if this (workload, Node) has failed for long enough to count."""
+        return pod in self._pods and self._pods[pod].lasting
 
     def _still_holds(self, finding: Finding, source: _Host, hosts: Mapping[str, _Host]) -> bool:
         """Return False for the outcome of a probe whose target has changed, gone or been cut off since."""

@@ -154,6 +154,40 @@ async def stop_forwarding(admin: Administrator) -> None:
     _break_pod_traffic(admin, admin.model.control_planes.pod_network.not_forwarding, "does not forward")
 
 
+async def close_kubelet_port(admin: Administrator) -> None:
+    """Let a firewall keep the API servers from one kubelet."""
+    name, closed = admin.any_host(), admin.model.control_planes.pod_network.closed_kubelets
+    closed.add(name)
+
+    def is_checked() -> bool:
+        return admin.is_in_service(name) and admin.spec.get("healthChecks", {}).get("kubelets", True)
+
+    admin.faults.append(Fault(f"{name} has a closed kubelet", network_names(name), lambda: closed.discard(name), prevents_ready=is_checked))
+
+
+async def deafen_proxy(admin: Administrator) -> None:
+    """Let one kube-proxy lose the API while an operator changes the canary. Nothing else could notice it, so it ends before the next operation."""
+    machine, now = admin.model.machine(admin.any_host()), admin.model.now
+    began = now()
+
+    def is_canary_changing() -> bool:
+        return len(admin.kube.canary_ports(now())) == 2 and admin.kube.canary_history[-1][0] > began
+
+    if admin.manager.by_commands or not await admin.wait(200, until=lambda _report: is_canary_changing()):
+        return
+    machine.units.sicken("kube-proxy", "stale", "restart", now())
+    await admin.wait(600, until=lambda _report: admin.model.control_planes.pod_network.follows_services(machine))
+    machine.units.cure("restart", now(), ["kube-proxy"])
+
+
+async def mistype_corefile(admin: Administrator) -> None:
+    """Let every pod of CoreDNS crash."""
+    pods = admin.model.control_planes.pod_network
+    pods.dns_crash = "Corefile:3 - Error during parsing: Unknown directive 'erors'"
+    sign = network_names("Corefile")
+    admin.faults.append(Fault("the Corefile has a typo", sign, lambda: setattr(pods, "dns_crash", ""), prevents_ready=lambda: True))
+
+
 async def delete_network(admin: Administrator) -> None:
     """Delete the DaemonSet of the pod network."""
     admin.kube.network_deleted = True

@@ -61,6 +61,14 @@ probe_service() {
 	if tcp_answers "$1" 443 || tcp_answers "$1" 443; then echo answered; else echo silent; fi
 }
 
+# probe_canary <address> <ports>: does any of them answer? Each gets two attempts, like any Service.
+probe_canary() {
+	for port in $2 $2; do
+		tcp_answers "$1" "$port" && echo answered && return
+	done
+	echo silent
+}
+
 # ask_dns <address> <bytes of the query as decimal numbers>: prints 1 for an answer with an address, 0 for another one, and nothing without any.
 ask_dns() {
 	# awk sends the query as one datagram. bash's printf and the Rust coreutils would end one at each byte that is a line feed.
@@ -104,12 +112,13 @@ probe_address() {
 	pod) of_host=$(probe_pod "$2") ;;
 	service) of_host=$(probe_service "$2") ;;
 	dns) of_host=$(probe_dns "$2" "$3") ;;
+	canary) of_host=$(probe_canary "$2" "$3") senders='' ;; # pods get the rules that their host has
 	esac
 	printf '%s %s\n' "$2" "$of_host"
 	[ "$of_host" != answered ] || [ -z "$senders" ] || printf 'from-pod %s %s\n' "$2" "$(probe_from_pods "$@")"
 }
 
-# probe_network: reads the line "avoid <namespace>...", then lines "<pod|service|dns> <address> [query]", and probes these side by side.
+# probe_network: reads the line "avoid <namespace>...", then lines "<pod|service|dns|canary> <address> [query or ports]", and probes these side by side.
 # Prints "<address> <outcome>", "from-pod <address> <outcome>", "forwarding off" and "missing <program or file>".
 probe_network() {
 	read -r _ avoided
