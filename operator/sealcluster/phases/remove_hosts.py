@@ -66,7 +66,7 @@ from sealcluster.rules.missing_nodes import (
 )
 from sealcluster.rules.names import JOIN_CONTROL_PLANE, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.node_addresses import stranded_member_problem
-from sealcluster.rules.removal_guards import clients_guard, reason_to_stay, replacement_guard
+from sealcluster.rules.removal_guards import clients_guard, quorum_guard, reason_to_stay, replacement_guard
 
 _REMOVING = HOST_WORK.also_during(Activity.REMOVAL, Activity.OUTAGE)
 _REJOINING = _REMOVING.needing(Input.KUBEADM_CONFIG, Input.REGISTRY_FILES)
@@ -366,6 +366,7 @@ class RemoveHosts(Phase):
         # A drain that has begun must not wait for new hosts: they wait for updates, and updates wait for the drain.
         drain_has_begun = host.entry.leaving and cordoned(view, host)
         guard = None if drain_has_begun else replacement_guard(view, host)
+        guard = guard or quorum_guard(view, host)
         if guard is not None:
             return _waiting_step(host, guard.wait, waiting_on=guard.host)
         if _has_yet_to_begin(host):

@@ -3,11 +3,13 @@
 Its replacements must join, and load balancers and the registry's name must point to other hosts. Pure.
 """
 
+from dataclasses import replace
 from typing import NamedTuple
 
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB
+from sealcluster.core.quorum import etcd_state, reason_not_to_remove
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
@@ -52,6 +54,19 @@ def replacement_guard(view: ClusterView, host: HostView) -> Guard | None:
         if other.leaving or other.entry is None or not view.joined(other):
             return Guard(waits.join(other), other.name)
     return None
+
+
+def quorum_guard(view: ClusterView, host: HostView) -> Guard | None:
+    """Return the guard that keeps a member while the quorum would depend on a host that may have died unseen, or None.
+
+    A host is not observed while an action runs on it, so only its API server can show that it is still alive.
+    """
+    etcd = etcd_state(view)
+    busy = {action.host for action in view.running.values()} - {host.name}
+    unseen = (etcd.healthy & busy) - view.cluster.ready_control_plane
+    if not unseen or not reason_not_to_remove(replace(etcd, healthy=etcd.healthy - unseen), host.name):
+        return None
+    return Guard(waits.api_server(min(unseen)), min(unseen))
 
 
 def _is_renamed_later(view: ClusterView, new: HostView, host: HostView) -> bool:

@@ -5,7 +5,10 @@ import asyncio
 import pytest
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
-from sim.simulate import cluster, simulate
+from sealcluster.core.errors import TransientError
+from sealcluster.host.jobs import JobTimeouts
+from sim.simulate import cluster, job_runs, simulate
+from simulator.model.host import ModelHost
 from simulator.model.machine import MANIFESTS
 
 
@@ -170,3 +173,32 @@ def test_the_master_that_initialises_is_removed_meanwhile():
         assert sim.clean("m1") == []
 
     simulate(cluster("m1", "m2", "w1"), scenario)
+
+
+@pytest.mark.parametrize("leaving", ["m1", "m3"])
+def test_a_member_that_dies_during_a_job_does_not_count_for_a_removal(leaving, monkeypatch):
+    """Its last facts are healthy. A removal that has begun would reset the host even after the edit is taken back."""
+    trio = ("m1", "m2", "m3")
+    run = ModelHost.run
+
+    async def run_and_try_to_reconnect(*arguments):
+        try:
+            return await run(*arguments)
+        except TransientError:
+            await asyncio.sleep(JobTimeouts().reconnect)
+            raise
+
+    monkeypatch.setattr(ModelHost, "run", run_and_try_to_reconnect)
+
+    async def scenario(sim):
+        await job_runs(sim, "m2", "registry-tree")
+        sim.model.power_off(sim.machine("m2"))
+        sim.submit(cluster(*(name for name in trio if name != leaving)))
+        refused = await sim.until(lambda r: r.blocked and r.view.generation == 2)
+        assert refused.assessment.blocked.reason == "QuorumAtRisk"
+        assert not refused.view.hosts[leaving].entry.leaving
+        sim.model.power_on(sim.machine("m2"))
+        await sim.apply(cluster(*trio))
+        assert "clean" not in sim.work().get(leaving, ())
+
+    simulate(cluster(*trio), scenario)
