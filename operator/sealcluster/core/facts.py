@@ -14,6 +14,7 @@ from sealcluster.core.image_content import ContentFacts
 from sealcluster.core.journal_steps import MEMBERSHIP_JOBS, UNDO_JOIN_JOB
 from sealcluster.core.needs import Needs
 from sealcluster.core.network_facts import NetworkProbe, PodProbe
+from sealcluster.core.next_boot import NextBoot
 from sealcluster.core.power import HeldUp
 from sealcluster.core.volumes import LocalVolume
 
@@ -323,6 +324,8 @@ class HostFacts:
     """True if pod addresses are reserved for sandboxes that do not exist. Only observed after a test pod has got no network."""
     unwritable: tuple[str, ...] = ()
     """Data directories on a file system that refuses writes."""
+    next_boot: NextBoot | None = None
+    """Only observed with `FactsQuery.next_boot`."""
     mounts: MountFacts = field(default_factory=MountFacts)
     """Only observed with `FactsQuery.registry`, which is set for all hosts of the inventory."""
     registry_empty: bool = False

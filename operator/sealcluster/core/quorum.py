@@ -6,9 +6,12 @@ from collections import Counter
 from dataclasses import dataclass
 
 from sealcluster.core.facts import ObservedMember
+from sealcluster.core.host_view import HostView
 from sealcluster.core.unknown import UNKNOWN, Answer
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait, for_health
+
+CLIENT_PORT = 2379
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,6 +104,12 @@ def etcd_state(view: ClusterView) -> EtcdState:
     members = max(lists, key=lambda etcd: (etcd.healthy, len(etcd.members))).members
     healthy = frozenset(name for name, etcd in answers.items() if etcd.healthy)
     return EtcdState(tuple(m for m in members if not m.learner), tuple(m for m in members if m.learner), healthy)
+
+
+def may_vote(host: HostView) -> bool:
+    """Return True if a member of etcd is seen to run on the host. Without curl and containerd, only its port shows that."""
+    facts = host.facts
+    return host.was_control_plane and facts is not None and (facts.etcd is not None or CLIENT_PORT in facts.listening)
 
 
 def etcd_works(view: ClusterView) -> Answer:

@@ -51,6 +51,11 @@ _ONLY_IF_SET = frozenset(
         "repair_request",
         "repairs",
         "treatments",
+        "cordoned",
+        "halt",
+        "futile_at",
+        "interrupted_for",
+        "interrupted_at",
         "serial_number",
         "system_digest",
         "urgent",
@@ -394,6 +399,15 @@ class Treatment(Record):
     """ID of the etcd member that is being replaced, or ``removed`` if it went before these records knew of it."""
     asked: bool = False
     """True from a person's request until the host is well."""
+    cordoned: bool = False
+    """True from just before the repair cordons the Node until it has uncordoned it."""
+    halt: str = ""
+    """Why this host stops the cluster's automatic interruptions until it is well (`rules.repair_halt.Halt`); empty: it does not."""
+    futile_at: float = 0.0
+    """When an interruption was found not to have helped; 0: never."""
+    interrupted_for: str = ""
+    interrupted_at: float = 0.0
+    """The `cause` and the time of its last drain, reboot or rebuild."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -27,7 +27,7 @@ class LocalVolume:
     """``<namespace>/<name>`` of the pods that use the claim and that a drain evicts."""
 
 
-class _Nodes:
+class NodeIndex:
     """Evaluates node selectors. With an index, thousands of volumes need not each be compared with thousands of Nodes."""
 
     def __init__(self, labels: Mapping[str, Mapping[str, str]]) -> None:
@@ -65,7 +65,7 @@ def _compares(value: str, operator: str, limit: str) -> bool:
 
 def local_volumes(volumes: Iterable[Object], node_labels: Mapping[str, Mapping[str, str]]) -> Iterator[LocalVolume]:
     """Yield those of the PersistentVolumes that have a node affinity and have been claimed, without their pods."""
-    nodes = _Nodes(node_labels)
+    nodes = NodeIndex(node_labels)
     for volume in volumes:
         spec = volume["spec"]
         terms = field_at(spec, "nodeAffinity", "required", "nodeSelectorTerms") or ()

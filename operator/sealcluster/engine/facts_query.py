@@ -53,7 +53,7 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
             *_control_plane_targets(known, host),
             *_joining_targets(known, host),
             *_endpoint_targets(known, host),
-            *_registry_targets(known, host),
+            *_repair_targets(known, host),
         ),
         balancers=balancer_targets(spec) if has_balancer else (),
         network=network,
@@ -62,6 +62,7 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
         needs=Needs() if in_inventory else _unusual_needs(known),
         ssh_address=host.spec is not None and host.spec.only_for_ssh,
         reboot=spec.rollout.reboot is Reboot.IF_REQUIRED,
+        next_boot=known.state.is_treated(name),
     )
 
 
@@ -125,13 +126,15 @@ def _control_plane_targets(known: Knowledge, host: HostView) -> list[tuple[str, 
     return targets
 
 
-def _registry_targets(known: Knowledge, host: HostView) -> list[tuple[str, int]]:
-    """Return the addresses and ports of the running registries, if this host is sick and may need its images again."""
+def _repair_targets(known: Knowledge, host: HostView) -> list[tuple[str, int]]:
+    """Return the addresses and ports of the running registries and API servers, if this host is sick and may need them after a boot."""
     if not known.state.is_treated(host.name):
         return []
     serving = {name for name, facts in known.facts.items() if facts.units.get("registry") == "active"}
     spec = known.desired.spec
-    return [(_node_ip(known, other), int(spec.registry.port)) for other in spec.hosts if other.name in serving]
+    registries = [(_node_ip(known, other), int(spec.registry.port)) for other in spec.hosts if other.name in serving]
+    ready = known.cluster.ready_control_plane
+    return registries + [(_node_ip(known, other), int(spec.endpoint.port)) for other in spec.hosts if other.name in ready]
 
 
 def _node_ip(known: Knowledge, spec: Host) -> str:

@@ -23,6 +23,7 @@ from sealcluster.host.health import with_test_results
 from sealcluster.host.image_content import content_values, parse_content
 from sealcluster.host.mounts import parse_mounts
 from sealcluster.host.network_probe import parse_pod_probe, parse_probe, probe_lines
+from sealcluster.host.next_boot import parse_next_boot
 from sealcluster.host.output import sections, text
 from sealcluster.host.scripts import Layout, program
 from sealcluster.images.digest import is_hex
@@ -72,6 +73,7 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
         "WANT_CERTS": query.certificates,
         "WANT_PREFLIGHT": query.preflight,
         "WANT_REBOOT": query.reboot,
+        "WANT_NEXT_BOOT": query.next_boot,
     }
     return program("facts", values | content_values(query.rootfs))
 
@@ -142,6 +144,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         firewall_intact="firewall-intact" in raw,
         reboot_required=bool(lines("reboot")),
         shutdown_blocked="shutdown-blocked" in raw,
+        next_boot=parse_next_boot(lines) if "next-boot" in raw else None,
         directories_missing=frozenset(lines("directories-missing")) & frozenset(query.directories),
         leftovers=tuple(printable(line, MAX_LINE) for line in lines("leftovers")[:MAX_LEFTOVERS]),
         owner=owner,

@@ -1,12 +1,13 @@
 """Repair hosts that answer over SSH and cannot start pods. `rules.treatment` decides the steps."""
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 
 from sealcluster.api import REPAIR_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
 from sealcluster.core import paths
+from sealcluster.core.activities import Activity
 from sealcluster.core.authorisation import NOT_PROVEN
 from sealcluster.core.errors import JobFailed, TerminalError
 from sealcluster.core.host_view import UNTREATED, HostView
@@ -16,21 +17,27 @@ from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.requests import with_refusal, with_served
 from sealcluster.core.state import Refusal, StateRecord
-from sealcluster.core.symptoms import REPAIRABLE, Part
+from sealcluster.core.symptoms import REPAIRABLE, Part, Symptom
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.kubelet_certificates import trusted_ca
+from sealcluster.phases.steps.repair_drain import drain_sick_host
 from sealcluster.rules import authorisations, treatment, waits
 from sealcluster.rules.commands import repair_command
 from sealcluster.rules.diagnosis import diagnoses
 from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.kubeadm_inputs import patches
 from sealcluster.rules.missing_nodes import with_rejoins_allowed
+from sealcluster.rules.names import REACHABLE_API_SERVER
+from sealcluster.rules.repair_evidence import Blamed, blamed_state
+from sealcluster.rules.repair_halt import Halt, halt_after_call, is_automatic
 from sealcluster.rules.requests import requested
-from sealcluster.rules.treatment import BOOTED, REBOOT, REBUILD, RECORDING, RESTART, job_of
+from sealcluster.rules.treatment import BOOTED, DRAIN, INTERRUPTIONS, REBOOT, REBUILD, RECORDING, RESTART, job_of
 
 SERVE = ActionType("serve", "record the request for a repair", Stops.NOTHING, permit=RECORDING)
 END = ActionType("end", "record the end of its repair", Stops.NOTHING, permit=RECORDING)
+HALT = ActionType("halt", "stop automatic reboots and rebuilds", Stops.NOTHING, permit=RECORDING)
+UNCORDON = ActionType("uncordon", "uncordon", Stops.NOTHING, permit=RECORDING)
 RECOVERED = 20.0
 """Seconds for which a host must pass its tests. A unit that keeps crashing passes one now and then."""
 
@@ -56,15 +63,33 @@ class RepairHosts(Phase):
         )
 
     def _steps(self, view: ClusterView) -> Iterator[Action | Problem | None]:
-        hosts = [host for host in view.hosts.values() if (host.symptoms or view.state.is_treated(host.name)) and not host.foreign]
+        hosts = [host for host in view.hosts.values() if _needs_attention(view, host) and not host.foreign]
         causes = {each.host: each.symptom for each in diagnoses(view) if each.host} if hosts else {}
+        steps = {host.name: self._step(view, host, causes) for host in hosts}
+        halts = [halt for host in hosts if (halt := _halt(view, host, steps[host.name], list(causes)))]
+        yield from halts
+        first = halts[0] if halts else None
         for host in hosts:
-            if host.treatment.boot_id:
-                yield treatment.after_order(view, host)
-            elif host.name in causes and (step := treatment.next_step(view, host, causes[host.name], list(causes))):
-                yield _authorised(view, host, step)
-            elif view.state.is_treated(host.name) and not host.treatment.running:
-                yield self._end(view, host)
+            step = steps[host.name]
+            yield _uncordon(view, host, step)
+            # The records do not show yet what begins in this pass.
+            if isinstance(step, Action) and step.type in INTERRUPTIONS and not view.backing_off(step.key):
+                if first is not None and not treatment.is_asked(view, host):
+                    step = replace(step, waiting_for=waits.for_step(f"the repair of {first.host}", self.name, first.host))
+                first = first or step
+            yield step
+
+    def _step(self, view: ClusterView, host: HostView, causes: Mapping[str, Symptom]) -> Action | Problem | None:
+        if host.treatment.boot_id:
+            return treatment.after_order(view, host)
+        if host.name in causes and (step := treatment.next_step(view, host, causes[host.name], list(causes))):
+            return _authorised(view, host, step)
+        if view.state.is_treated(host.name):
+            return None if host.treatment.running else self._end(view, host)
+        is_well = host.facts is not None and not host.symptoms
+        if host.treatment.halt and (is_well or host.set_aside):
+            return Action(self.name, END, host.name, why="it no longer needs a person")
+        return None
 
     def _end(self, view: ClusterView, host: HostView) -> Action | None:
         """Return the action that closes the treatment of a host that needs no step, unless its health is unknown."""
@@ -86,20 +111,62 @@ class RepairHosts(Phase):
             return
         host = view.hosts[action.host]
         if action.type is END:
-            await _record(context, host, cause="", asked=False)
+            await _record(context, host, cause="", asked=False, halt="")
+        elif action.type is HALT:
+            futile_at = view.now if action.subject == Halt.FUTILE else host.treatment.futile_at
+            await _record(context, host, halt=action.subject, futile_at=futile_at)
+        elif action.type is UNCORDON:
+            await _end_cordon(context, view, host)
         elif action.type is BOOTED:
-            steps = {**host.treatment.steps, BOOTED.name: view.now}
+            steps, halt = {**host.treatment.steps, BOOTED.name: view.now}, host.treatment.halt
             if treatment.was_never_begun(host):
                 steps.pop(host.treatment.running, None)
-            await _record(context, host, running="", boot_id="", steps=steps)
+                halt = ""
+            await _record(context, host, running="", boot_id="", steps=steps, halt=halt)
         elif action.type is RESTART:
             await _restart(context, view, host)
         else:
-            await _interrupt(context, view, host, action.type)
+            await _interrupt(context, view, host, action)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
         """Return the action's host, or the one that a request names, which is tested at once."""
         return (action.host,) if action.host else tuple(name for name, host in view().hosts.items() if host.treatment.asked)
+
+
+def _needs_attention(view: ClusterView, host: HostView) -> bool:
+    return bool(host.symptoms or host.treatment.halt) or host.treatment.cordoned or view.state.is_treated(host.name)
+
+
+def _halt(view: ClusterView, host: HostView, step: Action | Problem | None, sick: list[str]) -> Action | None:
+    """Return the action that records a call for a person, if the host's step is one."""
+    failure = view.failures.get(step.key) if isinstance(step, Action) and view.backing_off(step.key) else None
+    calls_person = isinstance(step, Problem) or (failure is not None and failure.problem.terminal)
+    if not calls_person or not is_automatic(view):
+        return None
+    halt = halt_after_call(view, host, sick)
+    if halt == host.treatment.halt:
+        return None
+    return Action(treatment.PHASE, HALT, host.name, subject=halt.value, why="it needs a person")
+
+
+def _uncordon(view: ClusterView, host: HostView, step: Action | Problem | None) -> Action | None:
+    """Return the action that ends the repair's cordon, unless the step for which the host was drained is under way."""
+    if not host.treatment.cordoned or host.treatment.boot_id or treatment.runs_interruption(view, host):
+        return None
+    goes_on = isinstance(step, Action) and not view.backing_off(step.key)
+    if goes_on and treatment.is_drained(view, host):
+        return None
+    wait = None if view.cluster.reachable else REACHABLE_API_SERVER
+    return Action(treatment.PHASE, UNCORDON, host.name, why="it was drained for a repair", waiting_for=wait)
+
+
+async def _end_cordon(context: Context, view: ClusterView, host: HostView) -> None:
+    """Uncordon the Node, unless the cordon is a person's, or other work needs it now and ends it later."""
+    node = view.node(host)
+    is_taken_over = not host.activities.isdisjoint((Activity.MAINTENANCE, Activity.REMOVAL, Activity.UPDATE))
+    if node is not None and node.cordoned and not is_taken_over:
+        await context.executor.workload.set_unschedulable(host.name, value=False)
+    await _record(context, host, cordoned=False)
 
 
 def _authorised(view: ClusterView, host: HostView, step: Action | Problem) -> Action | Problem:
@@ -120,7 +187,7 @@ def _with_request(state: StateRecord, view: ClusterView) -> StateRecord:
         state = with_rejoins_allowed(view, state)
     former = state.treatments.get(name, UNTREATED)
     steps = former.steps if former.running else {}
-    return state.with_treatment(name, asked=True, steps={**steps, treatment.REQUEST: view.now})
+    return state.with_treatment(name, asked=True, halt="", futile_at=0.0, interrupted_for="", steps={**steps, treatment.REQUEST: view.now})
 
 
 def _reason_to_refuse(view: ClusterView, name: str) -> str:
@@ -165,20 +232,36 @@ async def _restart(context: Context, view: ClusterView, host: HostView) -> None:
     await context.executor.run(host.name, job, reason=Reason.HOST_UNHEALTHY)
 
 
-async def _interrupt(context: Context, view: ClusterView, host: HostView, step: ActionType) -> None:
-    """Reboot or rebuild the host. Its pods are not evicted, because a sick host may never stop them, but their PDBs are asked."""
-    assert host.facts is not None
-    boot_id = host.facts.boot_id
-    if view.has_ready_node(host) and (blockers := await context.executor.workload.drain_blockers(host.name, force=True)):
-        text = f"{host.name}: {host.symptoms[0].text}; a PDB forbids its {step.name}: {blockers[0]}"
-        raise TerminalError(text, reason=Reason.HOST_NEEDS_REPAIR, host=host.name, remedy="relax that PDB, or delete the pod")
-    await _record(context, host, running=step.name, boot_id=boot_id, steps={**host.treatment.steps, step.name: view.now})
-    op = Reboot(boot_id) if step is REBOOT else RebuildRuntime(boot_id, requested=treatment.is_asked(view, host))
+async def _interrupt(context: Context, view: ClusterView, host: HostView, action: Action) -> None:
+    """Drain, reboot or rebuild the host. The drain is an action of its own, so that the evidence is weighed again after it."""
     try:
-        await context.executor.run(host.name, Job(job_of(step.name), boot_id, op, timeout=600), reason=Reason.HOST_NEEDS_REPAIR)
-    except JobFailed as error:  # the host has not rebooted, so the step may be tried again
-        await _record(context, host, running="", boot_id="", steps=host.treatment.steps)
+        if action.type is DRAIN:
+            await drain_sick_host(context, view, host, action.subject)
+            await context.executor.update_state(lambda state: _with_drain(state, host.name, view.now))
+        else:
+            await _order_boot(context, view, host, action.type)
+    except JobFailed as error:
         if error.exit_code == NOT_PROVEN:
             remedy = f"repair the host by hand, or accept the loss of its images: {repair_command(view, host.name)}"
             raise TerminalError(error.message, reason=Reason.HOST_NEEDS_REPAIR, host=host.name, remedy=remedy) from error
+        raise
+
+
+def _with_drain(state: StateRecord, name: str, time: float) -> StateRecord:
+    """Return the record with a finished drain. A request may have changed the other steps meanwhile."""
+    return state.with_treatment(name, steps={**state.treatments.get(name, UNTREATED).steps, DRAIN.name: time})
+
+
+async def _order_boot(context: Context, view: ClusterView, host: HostView, step: ActionType) -> None:
+    """Record the reboot or the rebuild, and run its job."""
+    assert host.facts is not None
+    boot_id, former = host.facts.boot_id, host.treatment
+    begun = {"halt": Halt.UNPROVEN.value, "interrupted_for": former.cause, "interrupted_at": view.now}
+    await _record(context, host, running=step.name, boot_id=boot_id, steps={**former.steps, step.name: view.now}, **begun)
+    has_database = blamed_state(host.facts, treatment.repairable(view, host)[0]) is not Blamed.DATABASE
+    op = Reboot(boot_id) if step is REBOOT else RebuildRuntime(boot_id, requested=treatment.is_asked(view, host), must_list=has_database)
+    try:
+        await context.executor.run(host.name, Job(job_of(step.name), boot_id, op, timeout=600), reason=Reason.HOST_NEEDS_REPAIR)
+    except JobFailed:  # the host has not rebooted, so the step may be tried again
+        await _record(context, host, running="", boot_id="", steps=former.steps, halt=former.halt)
         raise

@@ -11,7 +11,8 @@ from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.host_removal import only_undoes_adoption, request_to_remove
-from sealcluster.rules.treatment import is_asked, reaches_a_registry
+from sealcluster.rules.repair_evidence import reaches_a_registry
+from sealcluster.rules.treatment import is_asked
 
 
 def to_clean(view: ClusterView, host: HostView) -> Authorisation | None:

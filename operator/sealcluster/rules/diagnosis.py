@@ -89,6 +89,11 @@ def _true_time(view: ClusterView) -> float:
     return min(middle, key=lambda clock: abs(clock - view.now))
 
 
+def has_wrong_clock(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host's clock differs too much from the others."""
+    return abs(view.clock_of(host) - _true_time(view)) > WRONG_CLOCK
+
+
 def clock_warnings(view: ClusterView) -> Iterator[str]:
     """Yield a warning if the hosts' clocks differ from ours together, so that nobody can tell which is wrong."""
     offset = _true_time(view) - view.now

@@ -23,7 +23,7 @@ from sealcluster.core.journal_steps import (
 )
 from sealcluster.core.paths import ETCD_MANIFEST
 from sealcluster.core.plan import Action, PhasePlan, Stops
-from sealcluster.core.quorum import etcd_state
+from sealcluster.core.quorum import etcd_state, may_vote
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
@@ -168,10 +168,16 @@ def reason_to_keep_quorum(view: ClusterView, host: HostView) -> Wait | None:
 def _is_down(view: ClusterView, host: HostView, stops: Stops) -> bool:
     """Return whether what the action stops is down already. The action then costs nothing, and may be the repair."""
     if stops is Stops.ETCD:
-        return host.name not in etcd_state(view).healthy and not _has_unseen_recovery(view)
+        return host.name not in etcd_state(view).healthy and not _has_unseen_recovery(view) and not _may_vote_unseen(view, host)
     if stops in (Stops.CONTROLLERS, Stops.API_SERVER):
         return host.name not in view.cluster.ready_control_plane
     return False
+
+
+def _may_vote_unseen(view: ClusterView, host: HostView) -> bool:
+    """Return whether etcd has its quorum, perhaps thanks to a member on this host that runs but cannot be asked."""
+    is_unasked = host.facts is not None and host.facts.etcd is None
+    return is_unasked and may_vote(host) and bool(etcd_state(view).healthy)
 
 
 def _has_unseen_recovery(view: ClusterView) -> bool:
@@ -417,9 +423,9 @@ def is_drained(view: ClusterView, host: HostView) -> bool:
 
 
 def cordoned(view: ClusterView, host: HostView) -> bool:
-    """Return whether SealCluster has cordoned the host's Node."""
+    """Return whether SealCluster has cordoned the host's Node. A repair's cordon does not count: it begins no update."""
     node = view.node(host)
-    return node is not None and node.cordoned
+    return node is not None and node.cordoned and not host.treatment.cordoned
 
 
 def unavailable_hosts(view: ClusterView, *more: str) -> dict[str, None]:
@@ -429,7 +435,7 @@ def unavailable_hosts(view: ClusterView, *more: str) -> dict[str, None]:
     """
     unavailable = dict.fromkeys(more)
     for host in view.hosts.values():
-        if cordoned(view, host) and not _waits_for_others(view, host):
+        if host.treatment.cordoned or (cordoned(view, host) and not _waits_for_others(view, host)):
             unavailable[host.name] = None
     return unavailable
 
@@ -460,6 +466,8 @@ def reason_not_to_drain(view: ClusterView, host: HostView, busy: Mapping[str, No
         wait = waits.maintenance(other.name)
     elif other.leaving:
         wait = waits.removal(other.name)
+    elif other.treatment.cordoned:
+        wait = waits.for_health(f"the repair of {other.name} to end", other.name)
     else:
         wait = waits.update(other.name)
     return Wait(f"{wait}: spec.rollout.maxUnavailable is {view.spec.rollout.max_unavailable}", wait.awaited)

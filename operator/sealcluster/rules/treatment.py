@@ -1,6 +1,7 @@
 """Decide which repair a sick host gets next: restart, reboot, rebuild, and then a person. Pure.
 
-Each step follows only if the host still fails its own tests, so the same ladder serves faults that nobody has listed.
+On a person's request, each step follows if the host still fails its own tests. Otherwise an interruption needs the proofs of
+`rules.repair_evidence`, and `rules.repair_halt` can stop it.
 """
 
 from collections.abc import Mapping
@@ -9,6 +10,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import BOOT_TIME, HostView
+from sealcluster.core.next_boot import NextBoot
 from sealcluster.core.objects import short_list
 from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, Problem, Stops
@@ -19,18 +21,23 @@ from sealcluster.rules.commands import repair_command
 from sealcluster.rules.diagnosis import own_symptoms
 from sealcluster.rules.disruption import reason_to_keep_quorum
 from sealcluster.rules.names import running_job
-from sealcluster.rules.power.repair import HOSTS_PER_FAILURE, REPAIR_LASTS
+from sealcluster.rules.power.repair import REPAIR_LASTS
+from sealcluster.rules.repair_evidence import CONFIRMED, Blamed, blamed_state, doubts, is_confirmed, reaches_a_registry
+from sealcluster.rules.repair_halt import are_too_many, is_automatic, reason_to_halt
 
 PHASE = "repair-hosts"
 RESTART = ActionType("restart", "restore files and restart what has failed", Stops.NOTHING)
 REBOOT = ActionType("reboot", "reboot", Stops.ETCD)
 REBUILD = ActionType("rebuild", "rebuild the state of containerd and the kubelet", Stops.ETCD)
+DRAIN = ActionType("drain", "drain before its {subject}", Stops.ETCD)
+"""It waits for the same as the step that follows, so that no host is drained in vain."""
+INTERRUPTIONS = (DRAIN, REBOOT, REBUILD)
 RECORDING = UPKEEP.also_during(*(activity for activity in Activity if activity is not Activity.DELETION))
 """The permit of actions that only write the record."""
 BOOTED = ActionType("booted", "record the end of its reboot", Stops.NOTHING, permit=RECORDING)
 
-CONFIRMED = 60.0
-"""Seconds for which a host must have failed its tests before each step."""
+DRAIN_LASTS = 600.0
+"""Seconds from the start of a drain in which its step may follow. Then the Node is uncordoned."""
 PATIENCE = {RESTART.name: 60.0, BOOTED.name: 120.0}
 """Seconds that a host gets to recover after each of these."""
 BETWEEN_RESTARTS = 300.0
@@ -47,7 +54,7 @@ def is_asked(view: ClusterView, host: HostView) -> bool:
 
 def may_interrupt(view: ClusterView, host: HostView) -> bool:
     """Return True if the spec or a person allows the repairs that interrupt this host."""
-    return is_asked(view, host) or (view.spec.host_repair is not None and bool(view.spec.host_repair.rebuild))
+    return is_asked(view, host) or is_automatic(view)
 
 
 def job_of(step: str) -> str:
@@ -86,7 +93,7 @@ def next_step(view: ClusterView, host: HostView, cause: Symptom, sick: list[str]
     pause = BETWEEN_FUTILE_RESTARTS if host.done(job_of(RESTART.name)) else BETWEEN_RESTARTS
     if host.treatment.cause != symptom.subject or not has_arrived or _age(view, host, RESTART.name) >= pause:
         return _restart(view, host, symptom, sick)
-    if host.steady_for < CONFIRMED:
+    if not is_confirmed(host):
         return _waiting(host, symptom, f"more tests of {host.name}")
     return _interruption(view, host, symptom, sick)
 
@@ -107,22 +114,87 @@ def _interruption(view: ClusterView, host: HostView, symptom: Symptom, sick: lis
     """Return the step after a restart that has not helped."""
     if symptom.part in ONLY_RESTARTED:
         return _needs_person(host, symptom, "a restart has not helped")
-    command = repair_command(view, host.name)
+    step = _requested_step(view, host, symptom) if is_asked(view, host) else _earned_step(view, host, symptom, sick)
+    if isinstance(step, Problem):
+        return step
+    if other := next((each.name for each in view.desired if each.name != host.name and _is_interrupted(view, each)), ""):
+        return _waiting(host, symptom, f"{other} to boot")
+    # The pods of a Node that is not Ready get no traffic, and Kubernetes moves them itself.
+    if view.has_ready_node(host) and not is_drained(view, host):
+        return Action(PHASE, DRAIN, host.name, subject=step.name, why=symptom.text, gated=True)
+    return Action(PHASE, step, host.name, why=symptom.text)
+
+
+def _requested_step(view: ClusterView, host: HostView, symptom: Symptom) -> ActionType | Problem:
+    """Return the next step that a person's request allows."""
     if _age(view, host, REBUILD.name) < REPAIR_LASTS:
-        return _needs_person(host, symptom, "a restart, a reboot and a rebuild were tried within 24 hours", command)
+        return _needs_person(host, symptom, "a restart, a reboot and a rebuild were tried within 24 hours", repair_command(view, host.name))
     step = REBUILD if _age(view, host, REBOOT.name) < REPAIR_LASTS else REBOOT
-    if obstacle := _obstacle(view, host, needs_images=step is REBUILD or symptom.part is Part.POD):
-        return _needs_person(host, symptom, f"it gets no {step.name}, because {obstacle}")
-    if not may_interrupt(view, host):
-        return _needs_person(host, symptom, "a restart has not helped, and spec.hostRepair.rebuild is not set", command)
-    if host.activities and not is_asked(view, host):
-        return _needs_person(host, symptom, "a restart has not helped, and its update or its move may be the cause", command)
+    return _refusal(view, host, symptom, step) or step
+
+
+def _earned_step(view: ClusterView, host: HostView, symptom: Symptom, sick: list[str]) -> ActionType | Problem:
+    """Return the one step that the evidence supports."""
+    assert host.facts is not None
+    blamed = blamed_state(host.facts, symptom)
+    step = REBOOT if blamed in (None, Blamed.KERNEL) else REBUILD
+    if refusal := _refusal(view, host, symptom, step):
+        return refusal
     failing = [each.name for each in view.desired if each.name in sick or _is_out(view, each)]
-    if len(failing) > max(1, len(view.desired) // HOSTS_PER_FAILURE) and not is_asked(view, host):
-        return _needs_person(host, symptom, _together(failing), command)
-    if booting := next((each.name for each in view.desired if each.treatment.boot_id), ""):
-        return _waiting(host, symptom, f"{booting} to boot")
-    return Action(PHASE, step, host.name, why=symptom.text, gated=view.has_ready_node(host))
+    if not is_automatic(view):
+        why = "a restart has not helped, and spec.hostRepair.rebuild is not set"
+    elif host.activities:
+        why = "a restart has not helped, and its update or its move may be the cause"
+    elif are_too_many(view, failing):
+        why = _together(failing)
+    elif halt := reason_to_halt(view, host, symptom.subject):
+        why = f"automatic reboots and rebuilds are stopped, because {halt}"
+    elif blamed is None:
+        why = "a restart has not helped, and nothing shows that a reboot or a rebuild would"
+    elif min(_age(view, host, step.name), _age(view, host, REBUILD.name)) < REPAIR_LASTS:
+        why = f"it has had a {step.name} within 24 hours"
+    elif doubt := next(doubts(view, host, repairable(view, host), rebuilds=step is REBUILD), ""):
+        why = f"it gets no {step.name}, because {doubt}"
+    else:
+        return step
+    return _needs_person(host, symptom, why, repair_command(view, host.name))
+
+
+def is_drained(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host's drain for the next step has ended, and is recent enough."""
+    return _age(view, host, DRAIN.name) < min(DRAIN_LASTS, _age(view, host, BOOTED.name))
+
+
+def runs_interruption(view: ClusterView, host: HostView) -> bool:
+    """Return True while an action drains the host, or orders its reboot or rebuild."""
+    running = view.running.get(host.name)
+    return running is not None and running.phase == PHASE and running.type in INTERRUPTIONS
+
+
+def _is_interrupted(view: ClusterView, host: HostView) -> bool:
+    return bool(host.treatment.boot_id) or host.treatment.cordoned or runs_interruption(view, host)
+
+
+def _refusal(view: ClusterView, host: HostView, symptom: Symptom, step: ActionType) -> Problem | None:
+    """Return the problem of a step that not even a request allows."""
+    obstacle = _obstacle(view, host, needs_images=step is REBUILD or symptom.part is Part.POD)
+    if not obstacle and host.facts is not None and host.facts.next_boot is not None:
+        obstacle = _obstacle_on_host(host.facts.next_boot, step)
+    return _needs_person(host, symptom, f"it gets no {step.name}, because {obstacle}") if obstacle else None
+
+
+def _obstacle_on_host(boot: NextBoot, step: ActionType) -> str:
+    """Return whose work or data the step would destroy; empty if it concerns only the cluster."""
+    if boot.is_blocked:
+        return "a process blocks its shutdown, such as a package manager (systemd-inhibit --list)"
+    if step is not REBUILD:
+        return ""
+    if not boot.runtime_root:
+        return "containerd cannot read its configuration"
+    if boot.has_foreign_root:
+        return f"{boot.runtime_root} was in use before the host joined"
+    others = sorted(boot.namespaces - {"k8s.io"})
+    return f"{boot.runtime_root} also has the containers of {short_list(others)}" if others else ""
 
 
 def _obstacle(view: ClusterView, host: HostView, *, needs_images: bool) -> str:
@@ -139,13 +211,6 @@ def _obstacle(view: ClusterView, host: HostView, *, needs_images: bool) -> str:
     if needs_images and not reaches_a_registry(view, host):
         return "no registry could give it its images again"
     return ""
-
-
-def reaches_a_registry(view: ClusterView, host: HostView) -> bool:
-    """Return True if this very host has connected to a filled registry of the cluster at its last observation."""
-    answers = host.facts.answers if host.facts else frozenset()
-    reached = (each.facts for each in (*view.registry_hosts, *view.registry_copies) if (each.node_ip, view.spec.registry.port) in answers)
-    return any(facts is not None and facts.units.get("registry") == "active" and not facts.registry_empty for facts in reached)
 
 
 def _is_out(view: ClusterView, host: HostView) -> bool:

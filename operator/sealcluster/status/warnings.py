@@ -15,6 +15,7 @@ from sealcluster.rules.kubelet_settings import kubelet_warnings
 from sealcluster.rules.local_volumes import volume_warnings
 from sealcluster.rules.lost_claims import lost_claims
 from sealcluster.rules.power.messages import power_warnings
+from sealcluster.rules.repair_halt import halt_warnings
 from sealcluster.rules.rollout.flag_check import unchecked_flags
 from sealcluster.rules.rollout.removed_apis import removed_apis
 from sealcluster.status.conditions import shorten
@@ -36,6 +37,7 @@ def status_warnings(view: ClusterView) -> tuple[str, ...]:
 
 def _warnings(view: ClusterView) -> Iterator[str]:
     yield from power_warnings(view)
+    yield from halt_warnings(view)
     yield from clock_warnings(view)
     yield from age_warnings(view)
     yield from removed_apis(view)

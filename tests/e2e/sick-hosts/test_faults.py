@@ -5,6 +5,7 @@ They run in the order of this file, because a host gets each step of the ladder 
 """
 
 import json
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -15,6 +16,7 @@ from labkit.sickness import FAULTS, assert_a_pod_starts, assert_named, repairs, 
 from labkit.traffic import ApiClient
 from sealab import faults
 from sealab.mirror import FLANNEL
+from sealcluster.api import REPAIR_ANNOTATION
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800), pytest.mark.xdist_group("sick-hosts")]
 
@@ -56,6 +58,17 @@ def client(here):
         yield writing
 
 
+@pytest.fixture(autouse=True)
+def _repaired_by_a_person(here):
+    """Asks for the repair of each host that a failed test has left sick, or that has stopped the automatic repairs."""
+    for host in (*CONTROL_PLANE, *WORKERS):
+        if f"{REPAIR_ANNOTATION}={host}" in json.dumps(here.get()["status"]):
+            value = f"{host}@{time.time():.0f}"
+            here.kubectl("annotate", "--overwrite", "sealcluster", "ha", f"{REPAIR_ANNOTATION}={value}")
+            here.told("the request to arrive", lambda value=value: value in json.dumps(here.get()["status"]), 60)
+    here.ready(seconds=900)
+
+
 def steps_of(here, host):
     return repairs(here.site.lab.machines).get(host, [])
 
@@ -70,10 +83,16 @@ def suffer(here, host, name):
             run(here, host, fault.undo)
 
 
+def side_by_side(function, items):
+    with ThreadPoolExecutor() as threads:
+        list(threads.map(function, items))
+
+
 def assert_heals(here, *hosts):
     here.ready(seconds=900)
     for host in hosts:
         assert_a_pod_starts(here, host)
+        assert not here.cluster().get("node", host)["spec"].get("unschedulable")
 
 
 def test_policies_and_a_partition_cause_no_repair(here):
@@ -91,20 +110,20 @@ def test_policies_and_a_partition_cause_no_repair(here):
 
 @pytest.mark.parametrize("sick", SIDE_BY_SIDE, ids=lambda sick: "+".join(sick.values()))
 def test_these_faults_are_repaired_without_a_reboot(here, sick):
-    with ThreadPoolExecutor() as threads:
-        list(threads.map(lambda host: suffer(here, host, sick[host]), sick))
+    before = {host: len(steps_of(here, host)) for host in sick}
+    side_by_side(lambda host: suffer(here, host, sick[host]), sick)
     assert_heals(here, *sick)
-    assert {step for host in sick for step in steps_of(here, host)} == {"restart"}
+    assert {step for host in sick for step in steps_of(here, host)[before[host] :]} == {"restart"}
 
 
-def test_a_damaged_database_of_containerd_takes_the_whole_ladder_and_keeps_node_and_volumes(here):
+def test_a_damaged_database_of_containerd_takes_a_rebuild_and_keeps_node_and_volumes(here):
     cluster, before = here.cluster(), steps_of(here, "m2")
     cluster.kubectl("label", "node", "m2", "example.com/rack=7")
     node, members = cluster.get("node", "m2")["metadata"], cluster.etcd_members(here.site, "m1")
     run(here, "m2", "mkdir -p /opt/local-path-provisioner && echo rows >/opt/local-path-provisioner/data")
     suffer(here, "m2", "damaged-containerd-database")
     assert_heals(here, "m2")
-    assert steps_of(here, "m2") == [*before, "restart", "reboot", "rebuild"]
+    assert steps_of(here, "m2") == [*before, "restart", "rebuild"]
     after = cluster.get("node", "m2")["metadata"]
     assert after["uid"] == node["uid"]
     assert after["labels"] == node["labels"]
@@ -118,18 +137,13 @@ def test_a_bridge_with_a_wrong_address_takes_a_reboot(here):
     assert steps_of(here, "m4")[-2:] == ["restart", "reboot"]
 
 
-def test_a_missing_resolv_conf_is_left_to_a_person(here):
-    before = steps_of(here, "m5")
-    suffer(here, "m5", "missing-resolv-conf")
-    assert_heals(here, "m5")
-    assert steps_of(here, "m5") == before
-
-
-def test_a_member_with_a_damaged_database_is_replaced_and_its_data_are_kept(here):
-    cluster = here.cluster()
+def test_a_missing_resolv_conf_is_left_to_a_person_while_a_damaged_member_is_replaced_and_its_data_are_kept(here):
+    cluster, steps = here.cluster(), steps_of(here, "m5")
+    sick = {"m5": "missing-resolv-conf", "m3": "damaged-etcd-database"}
     before = {member["name"]: member["ID"] for member in cluster.etcd_members(here.site, "m1")}
-    suffer(here, "m3", "damaged-etcd-database")
-    assert_heals(here, "m3")
+    side_by_side(lambda host: suffer(here, host, sick[host]), sick)
+    assert_heals(here, *sick)
+    assert steps_of(here, "m5") == steps
     after = {member["name"]: member["ID"] for member in cluster.etcd_members(here.site, "m1")}
     assert [name for name in CONTROL_PLANE if after[name] != before[name]] == ["m3"]
     assert run(here, "m3", "find /var/lib/etcd -path '*damaged*' -name db")
@@ -138,7 +152,7 @@ def test_a_member_with_a_damaged_database_is_replaced_and_its_data_are_kept(here
 def test_a_damaged_checkpoint_of_the_kubelet_takes_a_rebuild(here):
     suffer(here, "m4", "damaged-checkpoint")
     assert_heals(here, "m4")
-    assert steps_of(here, "m4")[-1] == "rebuild"
+    assert steps_of(here, "m4")[-2:] == ["restart", "rebuild"]
 
 
 def test_a_dead_webhook_is_named_for_pods_and_for_leases(here):
@@ -156,8 +170,7 @@ def test_a_dead_webhook_is_named_for_pods_and_for_leases(here):
     cluster, before = here.cluster(), repairs(here.site.lab.machines)
     cluster.kubectl("create", "-f", "-", stdin=json.dumps({**kind, "metadata": {"name": "dead"}, "webhooks": [hook]}))
     try:
-        with ThreadPoolExecutor() as threads:
-            list(threads.map(lambda words: assert_named(here, f"{words}: [^;]*dead.example.com"), ("admits no pod", "renews its Lease")))
+        side_by_side(lambda words: assert_named(here, f"{words}: [^;]*dead.example.com"), ("admits no pod", "renews its Lease"))
     finally:
         cluster.kubectl("delete", "validatingwebhookconfiguration", "dead")
     assert_heals(here, "m5")

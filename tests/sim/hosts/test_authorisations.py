@@ -82,7 +82,7 @@ def test_an_image_that_no_registry_has_is_deleted_only_on_request():
         machine = sim.machine("w1")
         machine.images.add("imported:v1")
         SICKNESSES["damaged-checkpoint"].befall(machine, sim.model.now())
-        await job_runs(sim, "w1", "repair-reboot")
+        await job_runs(sim, "w1", "repair-restart")
         report = await sim.until(lambda r: any("imported:v1 cannot be pulled again" in p.message for p in r.problems), 1200)
         assert "imported:v1" in machine.images
         annotate(sim, command_in(next(p.remedy for p in report.problems if "imported:v1" in p.message)))

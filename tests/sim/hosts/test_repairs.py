@@ -1,4 +1,4 @@
-"""A sick host gets a restart, a reboot and a rebuild until one helps, as far as the spec or a person allows them."""
+"""A sick host gets a restart, and then the reboot or rebuild that can help, as far as the spec or a person allows them."""
 
 import asyncio
 
@@ -48,16 +48,20 @@ def test_the_ladder_ends_with_the_first_step_that_helps_and_ready_waits_for_that
         assert "w1" in report.conditions[C.READY].message
         await sim.settled(1200)
         assert not sim.machine("w1").units.cures
-        assert repairs(sim) == {"w1": LADDER[: LADDER.index(SICKNESSES[name].cure) + 1]}
+        assert repairs(sim) == {"w1": [step for step in LADDER if step in ("restart", SICKNESSES[name].cure)]}
         assert not sim.last.view.state.is_treated("w1")
 
     simulate(cluster(*HOSTS, **REBUILDING), scenario)
 
 
-def test_a_host_that_nothing_heals_gets_each_interruption_once():
+def test_a_host_that_nothing_heals_gets_each_interruption_once_and_only_on_request():
     async def scenario(sim):
         await sim.settled()
         sicken(sim, "unknown-flag", "w1")
+        assert "nothing shows that a reboot or a rebuild would" in await stalled(sim)
+        assert repairs(sim) == {"w1": ["restart"]}
+        sim.submit(sim.desired.spec, annotations={REPAIR_ANNOTATION: "w1"})
+        await job_runs(sim, "w1", "repair-reboot")
         assert (await stalled(sim)).startswith("w1: kubelet.service does not stay up: unknown flag: --typo; a restart, a reboot and")
         assert repairs(sim) == {"w1": LADDER}
         await sim.operators[-1].kill()
@@ -126,7 +130,7 @@ def test_a_host_with_a_full_disk_is_not_interrupted():
         sicken(sim, "damaged-database", "w1")
         await sim.until(lambda report: report.view.hosts["w1"].done("repair-restart"), 600)
         sim.machine("w1").files.full = True
-        assert "it gets no reboot, because the disk of /var/lib is full" in await stalled(sim)
+        assert "it gets no rebuild, because the disk of /var/lib is full" in await stalled(sim)
         assert repairs(sim) == {"w1": ["restart"]}
         sim.machine("w1").files.full = False
         await sim.settled(1200)
@@ -158,7 +162,7 @@ def test_an_operator_that_dies_at_any_effect_repeats_no_interruption(effect, sid
         sicken(sim, "damaged-database", "w1")
         await sim.run_until(lambda report: report.ready, 2400, effect, side)
         assert len(sim.operators) == 3
-        assert repairs(sim) == {"w1": LADDER}
+        assert repairs(sim) == {"w1": ["restart", "rebuild"]}
 
     simulate(cluster(*HOSTS, **REBUILDING), scenario)
 

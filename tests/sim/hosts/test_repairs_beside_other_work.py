@@ -115,7 +115,7 @@ def test_workers_do_not_count_as_failing_because_the_only_api_server_is_sick():
         sicken(sim, "damaged-database", "m1")
         sim.model.reboot(sim.machine("m1"))
         await asyncio.sleep(480)
-        assert "reboot" in repairs(sim)["m1"], message(sim)
+        assert "rebuild" in repairs(sim)["m1"], message(sim)
 
     simulate(PAIR, scenario)
 

@@ -16,6 +16,7 @@ from simulator.model.expiry import rotate_kubelet_certificate
 from simulator.model.file_ops import certificate_path
 from simulator.model.machine import ETCD_DATA, KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, REBOOT_REQUIRED, Machine
 from simulator.model.model import Model
+from simulator.model.next_boot import next_boot
 
 PROBE = 2.0
 """Seconds that the script waits for an address that does not answer at all."""
@@ -91,6 +92,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         firewall_intact=machine.firewall_rules is not None,
         reboot_required=query.reboot and machine.files.exists(REBOOT_REQUIRED),
         shutdown_blocked=query.reboot and machine.installing,
+        next_boot=next_boot(machine) if query.next_boot else None,
         directories_missing=frozenset(path for path in query.directories if not machine.files.exists(path)),
         leftovers=machine.leftovers() if query.preflight else (),
         owner=machine.owner,

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 from dataclasses import dataclass
 
-from sealcluster.core.ops import CreateAddon, HealHost, RebuildRuntime
-from simulator.model.content_ops import can_pull
+from sealcluster.core.ops import CreateAddon, HealHost, PullAgain, RebuildRuntime
+from simulator.model.content_ops import can_pull, reaches_registry
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.host_tests import balancers_of
 from simulator.model.machine import Machine
@@ -89,6 +89,8 @@ async def rebuild_runtime(run: Execution, op: RebuildRuntime) -> None:
     lost = {image for image in machine.images if not can_pull(run, image)}
     if not op.requested and machine.adopted:
         raise Failed(65, "rebuilding the container runtime: /var/lib/containerd was in use before the host was adopted")
+    if not op.requested and op.must_list and not machine.units.answers("containerd"):
+        raise Failed(65, "rebuilding the container runtime: containerd does not list its images")
     if not op.requested and lost and machine.units.answers("containerd"):
         raise Failed(65, f"rebuilding the container runtime: the image {min(lost)} cannot be pulled again")
     machine.images -= lost  # the kubelet pulls the others again
@@ -108,6 +110,17 @@ async def rebuild_runtime(run: Execution, op: RebuildRuntime) -> None:
             run.model.reboot(machine)
 
     run.model.spawn(reboot_later(), f"reboot-{machine.name}")
+
+
+@simulates(PullAgain, seconds=(0.5, 5.0))
+async def pull_again(run: Execution, op: PullAgain) -> None:
+    """The images of users' pods come from a registry, unless they were put on the machine."""
+    await run.spend(1.0)
+    machine = run.machine
+    for image in sorted(machine.images if op.all_images else op.images):
+        is_served = can_pull(run, image) if image in machine.images else reaches_registry(run.model, machine)
+        if not is_served or not machine.units.answers("containerd"):
+            raise Failed(65, f"preparing the drain: the image {image} cannot be pulled again")
 
 
 @simulates(CreateAddon, seconds=(0.5, 3.0))

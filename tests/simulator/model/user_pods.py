@@ -102,9 +102,11 @@ class UserPods:
         """Return the Nodes that the scheduler uses."""
         return sorted(name for name, node in self._kube.nodes.items() if node.ready and not node.unschedulable and not node.taints)
 
-    def evict(self, node: str, *, force: bool, empty_dir: bool, dry_run: bool = False) -> tuple[int, tuple[str, ...]]:
+    def evict(
+        self, node: str, *, force: bool, empty_dir: bool, dry_run: bool = False, uids: frozenset[str] | None = None
+    ) -> tuple[int, tuple[str, ...]]:
         """Do one round of a drain. Return the number of pods that remain, and why some are blocked."""
-        pods, blockers = [pod for pod in self.pods if pod.node == node], []
+        pods, blockers = [pod for pod in self.pods if pod.node == node and (uids is None or pod.name in uids)], []
         for pod in (pod for pod in pods if not pod.is_terminating):
             if why := self._blocker(pod, force=force, empty_dir=empty_dir):
                 blockers.append(f"pod default/{pod.name}: {why}")

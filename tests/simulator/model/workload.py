@@ -223,7 +223,7 @@ class ModelWorkload:
             kube.drained_without_proxy.add(node)
         kube.dns_nodes = ["" if name == node else name for name in kube.dns_nodes]
         if self._parent.user_pods is not None:
-            left, blockers = self._parent.user_pods.evict(node, force=force, empty_dir=empty_dir)
+            left, blockers = self._parent.user_pods.evict(node, force=force, empty_dir=empty_dir, uids=pods.uids if pods else None)
             return left, "".join(blockers[:1])
         left, found.pods = found.pods // 2, found.pods // 2
         return left, ""

@@ -28,5 +28,5 @@ def repair(
     if manager.cluster().spec.paused:
         raise invalid_spec(f"asking for a repair: {manager.name} is paused", "set spec.paused to false first")
     what = f"repair {names[0]} of"
-    confirm(what, manager.name, "the host may be rebooted without a drain, and may lose its container images", yes=yes)
+    confirm(what, manager.name, "the host may be rebooted with the pods that cannot move, and may lose its container images", yes=yes)
     manager.request(Wish("repair", {REPAIR_ANNOTATION: f"{names[0]}@{context.timestamp()}"}, what + " {}"), wait)

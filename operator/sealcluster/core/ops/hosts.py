@@ -251,6 +251,16 @@ class RebuildRuntime(Op):
     boot_id: str
     requested: bool = False
     """True if a person has accepted the loss of the images. Otherwise it ends with `NOT_PROVEN` if one cannot be pulled again."""
+    must_list: bool = False
+    """True if it also ends so when containerd cannot list its images. With a damaged database, they are lost already."""
+
+
+@operation(script="op_pull_again", repeatable=True, secrets={}, unit="", destroys=None)
+class PullAgain(Op):
+    """Pull these images, or all that the host has. It ends with `NOT_PROVEN` if one cannot be pulled."""
+
+    images: Words
+    all_images: bool = False
 
 
 @operation(script="op_clean_host", repeatable=False, secrets={"env": secret_values}, unit="", destroys=Loss.HOST)

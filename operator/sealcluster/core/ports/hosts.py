@@ -115,6 +115,8 @@ class FactsQuery:
     """Also ask the operating system whether it needs a reboot. This can take a second."""
     preflight: bool = False
     """Also observe what only preflight needs: tools, kernel modules, routes and leftovers."""
+    next_boot: bool = False
+    """Observe what a reboot or a rebuild depends on. For sick hosts."""
     needs: Needs = field(default_factory=Needs)
     """What preflight asks for besides `core.needs.USUAL`."""
 

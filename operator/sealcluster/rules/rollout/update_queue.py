@@ -389,7 +389,7 @@ def _is_drained_for_update(view: ClusterView, host: HostView) -> bool:
     # its pods.
     if was_drained_for_maintenance(host) and not view.spec.rollout.gates:
         return False
-    if node.cordoned or drained:
+    if cordoned(view, host) or drained:
         return True
     running = view.running.get(host.name)
     return running is not None and running.drains

@@ -5,6 +5,8 @@
 # Inputs: STATIC_PODS PROXIES REGISTRY WANT_POD POD_WAIT
 # Uses: image_content
 # Inputs: IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
+# Uses: next_boot
+# Inputs: WANT_NEXT_BOOT
 section date
 date +%s.%N
 newline='
@@ -289,6 +291,8 @@ if [ -n "$WANT_REBOOT" ]; then
 	fi
 	if shutdown_blocked; then section shutdown-blocked; fi
 fi
+
+[ -z "$WANT_NEXT_BOOT" ] || describe_next_boot 2>/dev/null
 
 if [ -n "$WANT_CERTS" ]; then
 	set --
