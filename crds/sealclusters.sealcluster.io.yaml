@@ -1924,9 +1924,10 @@ spec:
                         than zero'
                   rebuild:
                     type: boolean
-                    description: 'Whether to reboot a host that answers over SSH but cannot start pods, and then to rebuild
-                      the state of its container runtime and kubelet. It also replaces an etcd member with damaged data. It
-                      needs no bmc. Local volumes and the Node''s labels stay. Default: false.'
+                    description: 'Whether to reboot a host that answers over SSH but cannot start pods, or to rebuild the
+                      state of its container runtime and kubelet. Either needs evidence that it can help, and that what runs
+                      there can come back. It also replaces an etcd member with damaged data. It needs no bmc. Local volumes
+                      and the Node''s labels stay. Default: false.'
                 type: object
               healthChecks:
                 description: 'Turns single health checks off. Default: all of them run.'

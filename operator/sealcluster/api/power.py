@@ -68,5 +68,6 @@ class HostRepair(ApiModel):
     slowest host needs for a reboot. Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
 
     rebuild: Flag | None = None
-    """Whether to reboot a host that answers over SSH but cannot start pods, and then to rebuild the state of its container runtime and kubelet.
+    """Whether to reboot a host that answers over SSH but cannot start pods, or to rebuild the state of its container runtime and kubelet.
+    Either needs evidence that it can help, and that what runs there can come back.
     It also replaces an etcd member with damaged data. It needs no bmc. Local volumes and the Node's labels stay. Default: false."""

@@ -5,6 +5,7 @@ On a person's request, each step follows if the host still fails its own tests. 
 """
 
 from collections.abc import Mapping
+from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
@@ -95,7 +96,10 @@ def next_step(view: ClusterView, host: HostView, cause: Symptom, sick: list[str]
         return _restart(view, host, symptom, sick)
     if not is_confirmed(host):
         return _waiting(host, symptom, f"more tests of {host.name}")
-    return _interruption(view, host, symptom, sick)
+    step = _interruption(view, host, symptom, sick)
+    if isinstance(step, Problem) and cause.part is Part.CLOCK:  # the other symptoms may only follow from it
+        return replace(step, message=f"{host.name}: {cause.text}; {step.message}", remedy=cause.remedy)
+    return step
 
 
 def _restart(view: ClusterView, host: HostView, symptom: Symptom, sick: list[str]) -> Action | Problem:
