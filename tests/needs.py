@@ -104,6 +104,16 @@ def pytest_collection():
 
 
 @pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item):
+    """Hide the user's HTTP proxy and options for pytest from a test without needs. It downloads nothing, and its servers are on loopback."""
+    hidden = [] if of(item) else [name for name in os.environ if name.lower().endswith("_proxy") or name == "PYTEST_ADDOPTS"]
+    with pytest.MonkeyPatch.context() as patch:
+        for name in hidden:
+            patch.delenv(name)
+        return (yield)
+
+
+@pytest.hookimpl(wrapper=True)
 def pytest_runtest_setup(item):
     if "privileged" in of(item) and not may_mount():
         item.add_marker(pytest.mark.skip(reason=f"needs {NEEDS['privileged']}"))

@@ -92,14 +92,14 @@ def test_a_slow_test_that_sweeps_by_itself_meets_all_its_cases(chosen):
 
 
 NEEDY = """
-import subprocess, pytest
+import os, subprocess, pytest
 
 @pytest.fixture
 def compiler(needs_binaries): pass
 
-def test_plain(): pass
+def test_plain(): assert "http_proxy" not in os.environ
 def test_undeclared(): subprocess.run(["./go"])
-def test_by_fixture(compiler): subprocess.run(["./go"], check=True)
+def test_by_fixture(compiler): subprocess.run(["./go", os.environ["http_proxy"]], check=True)
 
 @pytest.mark.sshd
 def test_missing(): pytest.skip("no server")
@@ -109,7 +109,7 @@ def test_missing(): pytest.skip("no server")
 def run_needy(folder, *options):
     (folder / "test_needy.py").write_text(NEEDY)
     (folder / "go").symlink_to("/bin/true")
-    environment = {"PYTHONPATH": os.pathsep.join(sys.path), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    environment = {"PYTHONPATH": os.pathsep.join(sys.path), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "http_proxy": "http://proxy.example"}
     command = [sys.executable, "-m", "pytest", "-p", "needs", "-p", "sampling", *options]
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False).stdout
 

@@ -1,13 +1,14 @@
 """A `helm` for tests. It prints a pod whose image is the value `image`, and notes what it was given."""
 
 import json
+import shlex
 import sys
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-_PROGRAM = """#!{python}
+_PROGRAM = """
 import json, os, pathlib, sys, tarfile, yaml
 
 words = sys.argv[1:]
@@ -27,7 +28,9 @@ class FakeHelm:
         folder.mkdir()
         self._notes = folder / "calls"
         self._notes.touch()
-        (folder / "helm").write_text(_PROGRAM.format(python=sys.executable, notes=str(self._notes)))
+        # The path of this Python may have spaces, which cannot stand after #!.
+        command = shlex.join([sys.executable, "-I", "-c", _PROGRAM.format(notes=str(self._notes))])
+        (folder / "helm").write_text(f'#!/bin/sh\nunset PWD SHLVL\nexec {command} "$@"\n')
         (folder / "helm").chmod(0o700)
         monkeypatch.setenv("PATH", str(folder))
 
