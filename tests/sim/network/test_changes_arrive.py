@@ -8,6 +8,7 @@ from sealcluster.api import ConditionType, Reason
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.engine.engine import Engine
 from sealcluster.status.warnings import warnings
+from sim.creation.test_adoption import adopt
 from sim.network.test_pod_network import alarm, condition, images, pods
 from sim.simulate import cluster, simulate
 from simulator.model.images import NEWER
@@ -156,3 +157,25 @@ def test_a_typo_in_the_corefile_is_named_with_the_error_of_coredns():
         assert repairs(sim) == []
 
     simulate(spec(), scenario, prepare=with_canary)
+
+
+def test_an_adopted_cluster_gets_no_canary():
+    async def scenario(sim):
+        await adopt(sim, "m1", "w1")
+        writes = sim.model.control_planes.of(sim.machine("m1")).canary_history
+        writes.clear()  # an operator has played the other tool
+        await sim.settled()
+        await stays_ready(sim)
+        assert writes == []
+
+    simulate(cluster("m1", "w1"), scenario)
+
+
+def test_a_cluster_whose_pod_network_replaces_kube_proxy_gets_no_canary():
+    async def scenario(sim):
+        await sim.settled()
+        sim.kube.deleted_addons.add("kube-proxy")
+        await stays_ready(sim)
+        assert sim.kube.canary_ports(sim.model.now()) == ()
+
+    simulate(cluster("m1", "w1", kubeadm={"init": {"skipPhases": ["addon/kube-proxy"]}}), scenario)
