@@ -157,7 +157,8 @@ class UserPods:
                 self._bind(app, next((name for name in fitting if name > last), fitting[0]))
 
     def _run_kubelets(self, now: float) -> None:
-        for pod in list(self.pods):
+        """Start and stop pods in any order, as kubelets do."""
+        for pod in self._model.timing.generator("user-pods").sample(self.pods, len(self.pods)):
             machine = self._model.machine(pod.node)
             if pod.is_terminating:
                 if self._model.control_planes.kubelet_reports(machine, self._kube, now):

@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 
+from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
+from sealcluster.core.renewal import SHARE
+from sealcluster.phases.certificates import API_SERVER_LIFE
 from simulator import etcd_damage
 from simulator.model.machine import Machine
 from simulator.model.sickness import INCURABLE, OF_PODS, SICKNESSES, Sickness
@@ -63,8 +67,31 @@ def _lose_pause_image(world: World, machine: Machine) -> Undo:
 def _boot_in_the_past(world: World, machine: Machine) -> Undo:
     world.model.power_off(machine)
     undo = _set(machine, "skew", -YEARS)
+    crashing, api_server = world.model.pods.crashing, (machine.name, "kube-apiserver.yaml")
+    if world.kube.nodes[machine.name].control_plane:
+        crashing[api_server] = "connecting to etcd: x509: certificate has expired or is not yet valid"
     world.model.power_on(machine)
-    return undo
+    return _both(undo, lambda: crashing.pop(api_server, None))
+
+
+def _sicken_before_upkeep(sickness: Sickness, world: World, machine: Machine) -> Undo:
+    """Make a control-plane host sick five minutes before the regular restart of its API server."""
+    host, now = _control_plane_near(world, machine), world.model.now()
+    for step in host.journal.keys() & {INIT_JOB, JOIN_JOB}:
+        host.journal[step] = replace(host.journal[step], time=now + 300 - SHARE * API_SERVER_LIFE)
+    sickness.befall(host, now)
+    return lambda: host.units.cure(sickness.cure, world.model.now(), [sickness.part])
+
+
+def _control_plane_near(world: World, machine: Machine) -> Machine:
+    if world.kube.nodes[machine.name].control_plane:
+        return machine
+    return world.model.machine(world.kube.etcd.voters()[-1].machine)
+
+
+def _slow_down(part: str, seconds: float, _world: World, machine: Machine) -> Undo:
+    machine.units.delays[part] = seconds
+    return lambda: machine.units.delays.pop(part)
 
 
 def _lose_power(world: World, machine: Machine) -> Undo:
@@ -79,8 +106,7 @@ def _crash_agent(world: World, machine: Machine) -> Undo:
 
 
 def _damage_member(world: World, machine: Machine) -> Undo:
-    host = machine if world.kube.nodes[machine.name].control_plane else world.model.machine("m1")
-    member = etcd_damage.member_on(world.kube, host)
+    member = etcd_damage.member_on(world.kube, _control_plane_near(world, machine))
     member.crash = etcd_damage.INVALID_DATABASE
     return lambda: setattr(member, "crash", "")
 
@@ -104,6 +130,12 @@ def _break_boot(world: World, machine: Machine) -> Undo:
 OF_HOSTS: dict[str, Fault] = {
     **{name: partial(_sicken, sickness) for name, sickness in (SICKNESSES | INCURABLE).items()},
     "damaged-database": _damage_database,
+    "slow-sandbox": partial(_slow_down, "pod", 100.0),
+    "slow-runtime": partial(_slow_down, "containerd", 40.0),
+    "slow-kubelet": partial(_slow_down, "kubelet", 20.0),
+    "hung-disk": partial(_sicken, Sickness("disk", "", "person")),
+    "typo-before-upkeep": partial(_sicken_before_upkeep, SICKNESSES["unknown-flag"]),
+    "no-runtime-before-upkeep": partial(_sicken_before_upkeep, INCURABLE["missing-runtime"]),
 }
 MOVING: dict[str, Fault] = {name: partial(_deploy, sickness) for name, sickness in OF_PODS.items()}
 AROUND: dict[str, Fault] = {

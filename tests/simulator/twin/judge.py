@@ -48,6 +48,12 @@ def moment(world: World) -> Moment:
         return Moment(frozenset(serving), frozenset(machine.name for machine in machines if world.pods.can_start_on(machine)))
 
 
+def is_well(world: World, host: str) -> bool:
+    """Return True if the host starts pods, is not cordoned, and has no part that fails."""
+    machine = world.model.machine(host)
+    return world.pods.can_start_on(machine) and not machine.units.cures and not world.kube.nodes[host].unschedulable
+
+
 def possessions(world: World) -> Iterator[str]:
     """Yield the data that exist, and the Nodes and members that are in service."""
     kube = world.kube

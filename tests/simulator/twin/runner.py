@@ -15,7 +15,9 @@ from multiprocessing import get_context
 from unittest import mock
 
 from sealcluster.api import SealClusterSpec
+from sealcluster.api.conditions import ConditionType
 from sealcluster.engine import polling
+from sealcluster.status.report import Report
 from simulator import clock, invariants, specs
 from simulator.day_two import DAY, STEP
 from simulator.forks import result_in_copy
@@ -78,18 +80,18 @@ async def _play(sim: Simulation, scenario: Scenario) -> Result:
 
 async def _compare(world: World, scenario: Scenario) -> Result:
     await bystanders.set_up(world, scenario.bystanders, scenario.faults[0][1], scenario.spare)
-    healthy = judge.moment(world)
-    before = healthy.serving.union(judge.possessions(world))
+    before = judge.moment(world).serving.union(judge.possessions(world))
     world.model.note("FAULT")
     fixes = [FAULTS[name](world, world.model.machine(host)) for name, host in scenario.faults]
+    fixes.reverse()  # two faults may have changed the same thing
+    if "maintenance" in scenario.bystanders:
+        fixes.append(partial(world.model.power_on, world.model.machine(scenario.spare)))
     managed, result = await result_in_copy(partial(_with_operator, world, scenario, fixes))
     await world.sim.operators[-1].kill()
     alone = judge.Course([await _next_moment(world) for _ in managed.moments])
     await _undo(world, fixes)
     alone.left = await _left(world) & before
     result.problems.extend(judge.harms(managed, alone))
-    if scenario.must_heal and managed.moments[-1].able != healthy.able:
-        result.problems.append(f"not repaired: no pod starts on {', '.join(sorted(healthy.able - managed.moments[-1].able))}")
     return result
 
 
@@ -98,22 +100,28 @@ async def _with_operator(world: World, scenario: Scenario, fixes: list[Undo]) ->
     boots = {name: machine.boots for name, machine in world.model.machines.items() if machine.powered}
     quiet = 0
     while len(course.moments) < HOUR and (quiet < QUIET or scenario.seed % 10 == 0):
-        events = len(trace)
+        events, was_ready = len(trace), operator.reports[-1].ready
         course.moments.append(await _next_moment(world))
-        is_busy = len(trace) > events or bool(operator.reports[-1].running)
+        is_busy = len(trace) > events or bool(operator.reports[-1].running) or operator.reports[-1].ready != was_ready
         quiet = 0 if is_busy else quiet + 1
-    world.model.note(f"UNDO at {describe(operator.last)}")
-    await _undo(world, fixes)
+    world.model.note(f"UNDO at {_status(operator.reports[-1])}")
     problems = []
+    if scenario.must_heal and not judge.is_well(world, scenario.faults[0][1]):
+        problems.append(f"not repaired: {_status(operator.reports[-1])}")
+    await _undo(world, fixes)
     for _ in range(RECOVERY):
         if operator.reports[-1].ready:
             break
         await asyncio.sleep(TICK)
     else:
-        problems.append(f"not Ready after the fix: {describe(operator.last)}")
+        problems.append(f"not Ready after the fix: {_status(operator.reports[-1])}")
     course.left = await _left(world)
     course.interrupted = frozenset(name for name, boot in boots.items() if world.model.machine(name).boots != boot) | world.pods.drained
     return course, Result(scenario, [*problems, *dict.fromkeys(invariants.model_violations(world.model))], trace)
+
+
+def _status(report: Report) -> str:
+    return f"{report.conditions[ConditionType.READY].message}\n  {describe(report)}"
 
 
 async def _next_moment(world: World) -> judge.Moment:
