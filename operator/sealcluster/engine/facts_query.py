@@ -62,8 +62,13 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
         needs=Needs() if in_inventory else _unusual_needs(known),
         ssh_address=host.spec is not None and host.spec.only_for_ssh,
         reboot=spec.rollout.reboot is Reboot.IF_REQUIRED,
-        next_boot=known.state.is_treated(name),
+        next_boot=known.state.is_treated(name) or _starts_no_sandbox(known, name),
     )
+
+
+def _starts_no_sandbox(known: Knowledge, name: str) -> bool:
+    seen = known.observations.get(name)
+    return seen is not None and seen.facts is not None and bool(seen.facts.pod_failure)
 
 
 def _proxies(known: Knowledge, host: HostView) -> tuple[tuple[str, int], ...]:

@@ -217,7 +217,7 @@ async def _restart(context: Context, view: ClusterView, host: HostView) -> None:
     op = HealHost(
         root=paths.rootfs(view.name),
         node=host.name,
-        units=tuple(dict.fromkeys(symptom.subject for symptom in symptoms if symptom.part in (Part.UNIT, Part.POD))),
+        units=treatment.units_to_restart(view, host),
         containers=proxies if cause is Part.PROXY else (),  # they return only if containerd and the kubelet work
         addresses=cause is Part.POD_NETWORK and host.facts.has_leaked_addresses,
         network=cause is Part.POD_NETWORK and not host.facts.has_leaked_addresses,

@@ -24,6 +24,7 @@ from sealcluster.core.journal_steps import (
 from sealcluster.core.paths import ETCD_MANIFEST
 from sealcluster.core.plan import Action, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state, may_vote
+from sealcluster.core.symptoms import KUBELET, RUNTIME, Part
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
@@ -52,6 +53,8 @@ _STOPPING_JOBS = (
 """Journal steps that stop a part of a joined host's control plane. An earlier operator may have left one running."""
 _EXCLUSIVE_STOPS = frozenset({Stops.CONTROLLERS, Stops.API_SERVER, Stops.ETCD, Stops.POWER, Stops.MEMBER})
 """The disruptions that only one control-plane host may have at a time."""
+_NEEDED_FOR_A_START = frozenset({Part.DISK, Part.UNIT, Part.RESOLVER, Part.POD, Part.UNANSWERED})
+"""With a symptom of these parts, the container of a static pod might not start again."""
 
 T = TypeVar("T")
 Found = TypeVar("Found")
@@ -150,6 +153,8 @@ def reason_not_to_disrupt(
     has_pods_aside = host.treatment.member and host.facts is not None and ETCD_MANIFEST not in host.facts.manifests
     if has_pods_aside and stops not in (Stops.MEMBER, Stops.POWER) and Activity.MOVE not in host.activities:  # a move knows them
         return waits.for_step(f"the new etcd member on {host.name}", REPLACE_MEMBER)
+    if _might_stay_down(view, host, stops):
+        return waits.for_health(f"{host.name} to start containers again", host.name)
     checks = _CHECKS[stops]
     if begins:
         checks = (*_BEFORE_AN_UPDATE, *checks)
@@ -163,6 +168,14 @@ def reason_not_to_disrupt(
 def reason_to_keep_quorum(view: ClusterView, host: HostView) -> Wait | None:
     """Return what the quorum needs before the host may be off for good. A member that we cannot reach may still vote."""
     return _quorum_outlasts_maintenance(_Request(view, host, ())) if host.was_control_plane else None
+
+
+def _might_stay_down(view: ClusterView, host: HostView, stops: Stops) -> bool:
+    """Return whether the action would stop working containers on a host that starts none. No urgency makes that better."""
+    if stops not in (Stops.CONTROLLERS, Stops.API_SERVER) or _is_down(view, host, stops):
+        return False
+    is_recovering = host.treatment.cause in (RUNTIME, KUBELET)
+    return is_recovering or any(symptom.part in _NEEDED_FOR_A_START for symptom in host.symptoms)
 
 
 def _is_down(view: ClusterView, host: HostView, stops: Stops) -> bool:

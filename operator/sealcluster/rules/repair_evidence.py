@@ -31,8 +31,8 @@ class Blamed(Enum):
     CHECKPOINT = auto()
 
 
-_STUCK = r"no answer in \d+ s|too many open files|cannot allocate memory|device or resource busy"
-"""A sandbox hangs, or the kernel has run out of something."""
+_STUCK = r"no answer in \d+ s|device or resource busy"
+"""A sandbox hangs, or the kernel holds on to something. A lack of files or memory is no sign: a drain would move the pod that takes them."""
 _SIGNS = (
     (Part.POD, "", Blamed.KERNEL, _STUCK),
     (Part.POD_NETWORK, "", Blamed.KERNEL, _STUCK),

@@ -15,7 +15,7 @@ from sealcluster.core.next_boot import NextBoot
 from sealcluster.core.objects import short_list
 from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, Problem, Stops
-from sealcluster.core.symptoms import ONLY_RESTARTED, REPAIRABLE, Part, Symptom
+from sealcluster.core.symptoms import ONLY_RESTARTED, REPAIRABLE, RUNTIME, Part, Symptom
 from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
 from sealcluster.rules.commands import repair_command
@@ -71,6 +71,17 @@ def restart_digest(steps: Mapping[str, float]) -> str:
 def repairable(view: ClusterView, host: HostView) -> list[Symptom]:
     """Return the symptoms that the ladder treats, the cause first."""
     return [symptom for symptom in own_symptoms(view, host) if symptom.part in REPAIRABLE]
+
+
+def units_to_restart(view: ClusterView, host: HostView) -> tuple[str, ...]:
+    """Return the units that have failed, and containerd if it starts no pod.
+
+    A containerd that still answers keeps the Node Ready. Unless a person asks, it is not made to read files that it might refuse.
+    """
+    boot = host.facts.next_boot if host.facts else None
+    would_start = boot is not None and RUNTIME not in boot.unread_files
+    parts = (Part.UNIT, Part.POD) if would_start or is_asked(view, host) else (Part.UNIT,)
+    return tuple(dict.fromkeys(symptom.subject for symptom in repairable(view, host) if symptom.part in parts))
 
 
 def next_step(view: ClusterView, host: HostView, cause: Symptom, sick: list[str]) -> Action | Problem | None:
@@ -145,7 +156,9 @@ def _earned_step(view: ClusterView, host: HostView, symptom: Symptom, sick: list
     if refusal := _refusal(view, host, symptom, step):
         return refusal
     failing = [each.name for each in view.desired if each.name in sick or _is_out(view, each)]
-    if not is_automatic(view):
+    if symptom.part is Part.POD and RUNTIME not in units_to_restart(view, host):
+        why = "containerd is not restarted, because its settings or its binary may have changed since its start"
+    elif not is_automatic(view):
         why = "a restart has not helped, and spec.hostRepair.rebuild is not set"
     elif host.activities:
         why = "a restart has not helped, and its update or its move may be the cause"

@@ -64,7 +64,7 @@ def run_group(group: Sequence[Scenario]) -> list[Result]:
 
 
 def _spec(control_planes: int, workers: int) -> SealClusterSpec:
-    untainted = {} if workers else {"taints": []}
+    untainted: dict[str, list[str]] = {} if workers else {"taints": []}
     hosts = [host | untainted for host in specs.hosts(control_planes, workers)]
     return specs.spec(hosts=hosts, images=[{"name": "kubernetes", "ref": ROOTFS}, {"name": "cni", "ref": FLANNEL}])
 
