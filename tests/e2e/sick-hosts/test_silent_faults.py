@@ -81,18 +81,24 @@ def reaches(here, host, address):
     return here.site.lab.machines[host].exec(f"timeout 2 bash -c 'exec 3<>/dev/tcp/{address}/6443'", check=False).returncode == 0
 
 
+def misses_a_new_service(here, cluster, host):
+    address = new_service(cluster, f"for-{host}-{time.monotonic_ns()}")
+    wait_for("the new Service on a healthy host", lambda: reaches(here, "m1", address), 60)
+    return not any(reaches(here, host, address) for _ in range(3))
+
+
 def has_logs(cluster, host):
     (pod,) = (pod for pod in cluster.pods("k8s-app=kube-proxy", "kube-system") if pod["spec"]["nodeName"] == host)
     return bool(cluster.kubectl(*SYSTEM, "logs", pod["metadata"]["name"], "--tail=1", "--request-timeout=10s", check=False))
 
 
 def proxy_fails_and_heals(here, cluster, host, fault):
-    with broken(here, host, fault.command, fault.undo or RESUME_PROXIES):
+    with broken(here, host, fault.command, fault.undo or RESUME_PROXIES), ThreadPoolExecutor() as threads:
         began = time.monotonic()
-        assert_named(here, f"{host}: {fault.words}", FIVE_MINUTES)
+        named = threads.submit(assert_named, here, f"{host}: {fault.words}", FIVE_MINUTES)
+        wait_for(f"a new Service that {host} misses", lambda: misses_a_new_service(here, cluster, host), 90)
+        named.result()
         address = new_service(cluster, f"new-for-{host}")
-        wait_for("the new Service on a healthy host", lambda: reaches(here, "m1", address), 60)
-        assert not reaches(here, host, address), "the fault is not real"
         wait_for(f"the new Service on {host}", lambda: reaches(here, host, address), FIVE_MINUTES, every=3)
         wait_for(f"the Node {host}", lambda: host in cluster.ready_nodes(), 120, every=3)
         print(f"healed after {time.monotonic() - began:.0f} s: {fault.words}", flush=True)  # noqa: T201 - shown with -s
