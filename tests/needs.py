@@ -31,6 +31,8 @@ COMMANDS = {
     "sshd": ("ssh-agent", "ssh-add"),
 }
 """Commands that show a need when a test starts them."""
+PREFERENCES = ("PYTEST_ADDOPTS", "NO_COLOR", "FORCE_COLOR")
+"""Variables that the user sets for the run of pytest, and that would change what its tests see."""
 
 _without_needs: str | None = None
 """The name of what runs now, if it has declared no need."""
@@ -105,8 +107,8 @@ def pytest_collection():
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item):
-    """Hide the user's HTTP proxy and options for pytest from a test without needs. It downloads nothing, and its servers are on loopback."""
-    hidden = [] if of(item) else [name for name in os.environ if name.lower().endswith("_proxy") or name == "PYTEST_ADDOPTS"]
+    """Hide the user's HTTP proxy and preferences from a test without needs. It downloads nothing, and its servers are on loopback."""
+    hidden = [] if of(item) else [name for name in os.environ if name.lower().endswith("_proxy") or name in PREFERENCES]
     with pytest.MonkeyPatch.context() as patch:
         for name in hidden:
             patch.delenv(name)

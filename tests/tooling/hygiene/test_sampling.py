@@ -97,7 +97,7 @@ import os, subprocess, pytest
 @pytest.fixture
 def compiler(needs_binaries): pass
 
-def test_plain(): assert "http_proxy" not in os.environ
+def test_plain(): assert {"http_proxy", "NO_COLOR"}.isdisjoint(os.environ)
 def test_undeclared(): subprocess.run(["./go"])
 def test_by_fixture(compiler): subprocess.run(["./go", os.environ["http_proxy"]], check=True)
 
@@ -109,7 +109,12 @@ def test_missing(): pytest.skip("no server")
 def run_needy(folder, *options):
     (folder / "test_needy.py").write_text(NEEDY)
     (folder / "go").symlink_to("/bin/true")
-    environment = {"PYTHONPATH": os.pathsep.join(sys.path), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "http_proxy": "http://proxy.example"}
+    environment = {
+        "PYTHONPATH": os.pathsep.join(sys.path),
+        "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
+        "http_proxy": "http://proxy.example",
+        "NO_COLOR": "1",
+    }
     command = [sys.executable, "-m", "pytest", "-p", "needs", "-p", "sampling", *options]
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False).stdout
 
