@@ -187,3 +187,11 @@ def test_a_lack_of_addresses_does_not_pass_while_nobody_knows_whether_they_have_
     host.write("etc/cni/net.d/10-pods.conflist", '{"name": "cbr0", "plugins": [{"type": "flannel"}]}')
     host.tool("crictl", "#!/bin/sh\necho 'run pod sandbox: rpc error: no IP addresses available'; exit 1\n")
     assert set(host.parts(POD)) == {Part.UNANSWERED}
+
+
+def test_a_runtime_that_is_too_slow_for_the_greeting_of_crictl_is_asked_again(host):
+    error = "code = Unavailable desc = error reading server preface: raw-read unix: use of closed network connection"
+    host.tool("crictl", f"#!/bin/sh\nflock -n {host.gate.name} echo abc || {{ echo '{error}'; exit 1; }}\n")
+    assert host.parts(POD) == [Part.UNANSWERED]
+    host.release("pod")
+    assert host.parts(POD) == []

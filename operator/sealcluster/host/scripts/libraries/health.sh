@@ -52,7 +52,7 @@ test_disks() {
 # Sets `runtime_silent` if further requests would be in vain.
 test_runtime() {
 	[ -S "$R/run/containerd/containerd.sock" ] || return 0
-	test_quickly_first containerd "$request_timeout" crictl -r "$cri_endpoint" -i "$cri_endpoint" -t "$((request_timeout + 5))s" pods -q --latest
+	test_quickly_first containerd "$request_timeout" sh -c "$patient_crictl ask '' -t $((request_timeout + 5))s pods -q --latest" "$cri_endpoint"
 	case "$code $said" in
 	*'code = Unimplemented'*)
 		said=$(timeout 3 journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$(systemctl show -p InvocationID --value containerd.service)" |

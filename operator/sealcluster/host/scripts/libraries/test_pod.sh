@@ -9,9 +9,22 @@ cri() {
 	timeout $((limit + 1)) crictl -r "$cri_endpoint" -i "$cri_endpoint" -t "${limit}s" "$@"
 }
 
+# crictl waits only five seconds for containerd's greeting, whatever its limit. The kubelet has its connection already, so this tries again.
+# The arguments of `ask`: input, then those of crictl. $0 is the endpoint.
+# shellcheck disable=SC2016 # the inner shell expands them
+patient_crictl='ask() { input=$1
+	shift
+	until said=$(echo "$input" | crictl -r "$0" -i "$0" "$@" 2>&1); do
+		case $said in
+		*"server preface"*"use of closed network connection"*) sleep 1 ;;
+		*) printf "%s\n" "$said"; exit 1 ;;
+		esac
+	done; }
+'
+
 # Its arguments: endpoint, seconds, configuration. It prints containerd's refusal. The kubelet removes a sandbox that is left behind.
 # shellcheck disable=SC2016 # the inner shell expands them
-run_sandbox='said=$(echo "$2" | crictl -r "$0" -i "$0" -t "$1s" runp -T "$1s" /dev/stdin 2>&1) || { printf "%s\n" "$said"; exit 1; }
+run_sandbox=$patient_crictl'ask "$2" -t "$1s" runp -T "$1s" /dev/stdin
 timeout 31 crictl -r "$0" -i "$0" -t 30s rmp -f "${said##*[!0-9a-f]}" >/dev/null 2>&1
 exit 0'
 
