@@ -30,7 +30,8 @@ class WaitChecks:
     def check(self, report: Report) -> None:
         """Record a violation for each finding that has lasted too long."""
         now = report.view.monotonic
-        if now - self._looked_at < INTERVAL:
+        repairs = any(action.repairs for action in report.running.values())  # a restart fits between two looks
+        if now - self._looked_at < INTERVAL and not repairs:
             return
         self._looked_at = now
         findings = dict(_findings(report))

@@ -13,7 +13,7 @@ from sealcluster.core.key_files import SIGNING_FILES
 from sealcluster.core.needs import USUAL, Needs, needs_of
 from sealcluster.core.network_facts import NetworkQuery
 from sealcluster.core.ports import FactsQuery
-from sealcluster.core.symptoms import KUBE_PROXY, STATIC_PODS
+from sealcluster.core.symptoms import KUBE_PROXY, RUNTIME, STATIC_PODS
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
@@ -68,7 +68,8 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
 
 def _starts_no_sandbox(known: Knowledge, name: str) -> bool:
     seen = known.observations.get(name)
-    return seen is not None and seen.facts is not None and bool(seen.facts.pod_failure)
+    facts = seen.facts if seen is not None else None
+    return facts is not None and (bool(facts.pod_failure) or RUNTIME in facts.silent_units)
 
 
 def _proxies(known: Knowledge, host: HostView) -> tuple[tuple[str, int], ...]:

@@ -21,7 +21,7 @@ from sealcluster.core.symptoms import REPAIRABLE, Part, Symptom
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.kubelet_certificates import trusted_ca
-from sealcluster.phases.steps.repair_drain import drain_sick_host
+from sealcluster.phases.steps.repair_drain import drain_sick_host, evict_from_unready_node
 from sealcluster.rules import authorisations, treatment, waits
 from sealcluster.rules.commands import repair_command
 from sealcluster.rules.diagnosis import diagnoses
@@ -236,8 +236,7 @@ async def _interrupt(context: Context, view: ClusterView, host: HostView, action
     """Drain, reboot or rebuild the host. The drain is an action of its own, so that the evidence is weighed again after it."""
     try:
         if action.type is DRAIN:
-            await drain_sick_host(context, view, host, action.subject)
-            await context.executor.update_state(lambda state: _with_drain(state, host.name, view.now))
+            await _drain(context, view, host, action.subject)
         else:
             await _order_boot(context, view, host, action.type)
     except JobFailed as error:
@@ -247,9 +246,20 @@ async def _interrupt(context: Context, view: ClusterView, host: HostView, action
         raise
 
 
-def _with_drain(state: StateRecord, name: str, time: float) -> StateRecord:
+async def _drain(context: Context, view: ClusterView, host: HostView, step: str) -> None:
+    """Move the host's pods before this step, and record that."""
+    if view.has_ready_node(host):
+        await drain_sick_host(context, view, host, step)
+        kind = DRAIN.name
+    else:
+        await evict_from_unready_node(context, view, host)
+        kind = treatment.EVICTION
+    await context.executor.update_state(lambda state: _with_drain(state, host.name, kind, view.now))
+
+
+def _with_drain(state: StateRecord, name: str, kind: str, time: float) -> StateRecord:
     """Return the record with a finished drain. A request may have changed the other steps meanwhile."""
-    return state.with_treatment(name, steps={**state.treatments.get(name, UNTREATED).steps, DRAIN.name: time})
+    return state.with_treatment(name, steps={**state.treatments.get(name, UNTREATED).steps, kind: time})
 
 
 async def _order_boot(context: Context, view: ClusterView, host: HostView, step: ActionType) -> None:

@@ -37,6 +37,8 @@ RECORDING = UPKEEP.also_during(*(activity for activity in Activity if activity i
 """The permit of actions that only write the record."""
 BOOTED = ActionType("booted", "record the end of its reboot", Stops.NOTHING, permit=RECORDING)
 
+EVICTION = "eviction"
+"""The name under which the drain of a Node that is not Ready is recorded. It lacks the checks that a Ready one needs."""
 DRAIN_LASTS = 600.0
 """Seconds from the start of a drain in which its step may follow. Then the Node is uncordoned."""
 PATIENCE = {RESTART.name: 60.0, BOOTED.name: 120.0}
@@ -76,12 +78,23 @@ def repairable(view: ClusterView, host: HostView) -> list[Symptom]:
 def units_to_restart(view: ClusterView, host: HostView) -> tuple[str, ...]:
     """Return the units that have failed, and containerd if it starts no pod.
 
-    A containerd that still answers keeps the Node Ready. Unless a person asks, it is not made to read files that it might refuse.
+    Unless a person asks, a running containerd is not made to read files that it might refuse.
     """
-    boot = host.facts.next_boot if host.facts else None
-    would_start = boot is not None and RUNTIME not in boot.unread_files
-    parts = (Part.UNIT, Part.POD) if would_start or is_asked(view, host) else (Part.UNIT,)
-    return tuple(dict.fromkeys(symptom.subject for symptom in repairable(view, host) if symptom.part in parts))
+    symptoms = (symptom for symptom in repairable(view, host) if symptom.part in (Part.UNIT, Part.POD))
+    return tuple(dict.fromkeys(each.subject for each in symptoms if is_asked(view, host) or not _risks_runtime(host, each)))
+
+
+def _risks_runtime(host: HostView, symptom: Symptom) -> bool:
+    """Return True if a restart for this symptom might end a running containerd for good.
+
+    One that answers keeps the Node Ready, so a doubt is enough. One that hangs may recover, which counts only if it cannot start again.
+    """
+    assert host.facts is not None
+    boot = host.facts.next_boot
+    if symptom.part is Part.POD:
+        return boot is None or RUNTIME in boot.unread_files
+    hangs = symptom.subject == RUNTIME and RUNTIME in host.facts.silent_units
+    return hangs and boot is not None and RUNTIME in boot.unread_files and not boot.runtime_root
 
 
 def next_step(view: ClusterView, host: HostView, cause: Symptom, sick: list[str]) -> Action | Problem | None:
@@ -134,9 +147,12 @@ def _interruption(view: ClusterView, host: HostView, symptom: Symptom, sick: lis
         return step
     if other := next((each.name for each in view.desired if each.name != host.name and _is_interrupted(view, each)), ""):
         return _waiting(host, symptom, f"{other} to boot")
-    # The pods of a Node that is not Ready get no traffic, and Kubernetes moves them itself.
     if view.has_ready_node(host) and not is_drained(view, host):
         return Action(PHASE, DRAIN, host.name, subject=step.name, why=symptom.text, gated=True)
+    # Kubernetes moves the pods of a Node that stays NotReady, but not those of one that returns Ready and starts none.
+    may_strand_pods = view.cluster.reachable and not view.has_ready_node(host) and not is_asked(view, host)
+    if may_strand_pods and _age(view, host, EVICTION) >= DRAIN_LASTS:
+        return Action(PHASE, DRAIN, host.name, subject=step.name, why=symptom.text)
     return Action(PHASE, step, host.name, why=symptom.text)
 
 
@@ -156,7 +172,7 @@ def _earned_step(view: ClusterView, host: HostView, symptom: Symptom, sick: list
     if refusal := _refusal(view, host, symptom, step):
         return refusal
     failing = [each.name for each in view.desired if each.name in sick or _is_out(view, each)]
-    if symptom.part is Part.POD and RUNTIME not in units_to_restart(view, host):
+    if _risks_runtime(host, symptom):
         why = "containerd is not restarted, because its settings or its binary may have changed since its start"
     elif not is_automatic(view):
         why = "a restart has not helped, and spec.hostRepair.rebuild is not set"

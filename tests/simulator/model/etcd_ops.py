@@ -195,7 +195,7 @@ async def stop_control_plane(run: Execution, op: StopControlPlane) -> None:
         machine.files.remove(f"{MANIFESTS}/{name}")
         await run.spend(0.2)
     run.model.pods.sync(machine, run.now)
-    if not machine.units.active("kubelet"):
+    if not machine.units.starts_sandboxes():  # the script ends them with crictl
         run.model.pods.kill(machine)
     await run.spend(0.2)
 

@@ -14,7 +14,7 @@ def next_boot(machine: Machine) -> NextBoot:
         unread_files={name: SETTINGS[name] for name in units if name in machine.units.latent},
         fatal_errors={name: unit.error for name, unit in units.items() if unit.error},
         is_blocked=machine.installing,
-        runtime_root="/var/lib/containerd",
+        runtime_root="" if "TOML" in machine.units.latent.get("containerd", "") else "/var/lib/containerd",
         namespaces=frozenset({"k8s.io"}),
         was_adopted=machine.adopted,
     )

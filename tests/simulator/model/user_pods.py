@@ -66,6 +66,8 @@ class UserPods:
         self._last_nodes: dict[App, str] = {}
         self._pulled: set[tuple[App, str]] = set()
         self._unready_since: dict[str, float] = {}
+        self._returning: set[str] = set()
+        """The Nodes that were stale at the last tick. Each read of the API updates Nodes, which must not make one return sooner."""
         self._made = 0
         model.spawn(self._run(), "user-pods")
 
@@ -134,6 +136,7 @@ class UserPods:
                     self._evict_from_unready_nodes(now)
                     self._replace_pods()
                     self._run_kubelets(now)
+            self._returning = {name for name, node in self._kube.nodes.items() if node.stale}
 
     def _evict_from_unready_nodes(self, now: float) -> None:
         """Evict as the node controller does, which stops while no Node is Ready."""
@@ -153,12 +156,12 @@ class UserPods:
             if app in present or not app.owner:
                 continue
             only = app.volume_on or app.selects
-            if fitting := [name for name in self.schedulable() if only in ("", name)]:
+            if fitting := [name for name in self.schedulable() if only in ("", name) and name not in self._returning]:
                 self._bind(app, next((name for name in fitting if name > last), fitting[0]))
 
     def _run_kubelets(self, now: float) -> None:
-        """Start and stop pods in any order, as kubelets do."""
-        for pod in self._model.timing.generator("user-pods").sample(self.pods, len(self.pods)):
+        """Start and stop pods in the worst order: those that do harm come first."""
+        for pod in sorted(self.pods, key=lambda pod: pod.app.causes is None):
             machine = self._model.machine(pod.node)
             if pod.is_terminating:
                 if self._model.control_planes.kubelet_reports(machine, self._kube, now):

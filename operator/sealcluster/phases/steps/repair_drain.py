@@ -33,6 +33,25 @@ async def drain_sick_host(context: Context, view: ClusterView, host: HostView, s
             raise _forbidden(host, step, blocker)
 
 
+async def evict_from_unready_node(context: Context, view: ClusterView, host: HostView) -> None:
+    """Evict the pods that have another place, without waiting for them to stop.
+
+    A PDB delays the step only until the deadline. By then, Kubernetes has usually evicted the pod itself.
+    """
+    workload = context.executor.workload
+    pods = await workload.pods_on(host.name)
+    staying = reasons_to_stay(view, host, pods, await workload.list_objects("v1", "PersistentVolume"))
+    movable = DrainPods(frozenset(pod["metadata"]["uid"] for pod in pods).difference(staying))
+    if not movable.uids:
+        return
+    for _ in range(DEADLINE // POLL):
+        _, blocker = await workload.evict_pods(host.name, force=True, pods=movable)
+        if not blocker:
+            return
+        context.progress(f"draining: {blocker}")
+        await context.clock.sleep(POLL)
+
+
 async def _movable_pods(context: Context, view: ClusterView, host: HostView, step: str) -> DrainPods:
     """Return the pods to evict. Unless a person has asked, all that run must be among them, and a registry must have their images."""
     workload = context.executor.workload
