@@ -60,9 +60,14 @@ def _loss_by_eviction(view: ClusterView, pod: Object) -> str:
         return "has no controller that would recreate it"
     if any(each.get("imagePullPolicy") == "Never" or not _IMAGE.fullmatch(each["image"]) for each in _containers(pod)):
         return "has an image that no other host would pull"
+    return "would lose its emptyDir volume" if protects_empty_dir(view, pod) else ""
+
+
+def protects_empty_dir(view: ClusterView, pod: Object) -> bool:
+    """Return True if the pod has an emptyDir volume that `spec.rollout.drain` does not give up."""
     has_empty_dir = any("emptyDir" in volume for volume in pod["spec"].get("volumes") or ())
-    has_data = has_empty_dir and metadata["namespace"] != OPERATOR_NAMESPACE  # the operator's are caches
-    return "would lose its emptyDir volume" if has_data and not settings.delete_empty_dir_data else ""
+    has_data = has_empty_dir and pod["metadata"]["namespace"] != OPERATOR_NAMESPACE  # the operator's are caches
+    return has_data and not view.spec.rollout.drain.delete_empty_dir_data
 
 
 def _places(pod: Object, nodes: Sequence[NodeFacts], index: NodeIndex, hosts_by_claim: Mapping[str, Sequence[str]]) -> set[str]:

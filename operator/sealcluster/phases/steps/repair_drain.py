@@ -10,10 +10,12 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.rules import treatment
 from sealcluster.rules.commands import repair_command
-from sealcluster.rules.repair_drain import has_started, other_nodes, public_images, reasons_to_stay
+from sealcluster.rules.repair_drain import has_started, other_nodes, protects_empty_dir, public_images, reasons_to_stay
 
 DEADLINE = 180
 """Seconds after which the drain ends. A sick host may never report that its pods have stopped."""
+TOLERATION = 300
+"""Seconds after which Kubernetes evicts the pods of a Node that is not Ready, by default."""
 POLL = 2
 
 
@@ -36,20 +38,21 @@ async def drain_sick_host(context: Context, view: ClusterView, host: HostView, s
 async def evict_from_unready_node(context: Context, view: ClusterView, host: HostView) -> None:
     """Evict the pods that have another place, without waiting for them to stop.
 
-    A PDB delays the step only until the deadline. By then, Kubernetes has usually evicted the pod itself.
+    A pod that a PDB or its emptyDir volume protects is left to Kubernetes, and delays the step until Kubernetes should have evicted it.
     """
     workload = context.executor.workload
     pods = await workload.pods_on(host.name)
     staying = reasons_to_stay(view, host, pods, await workload.list_objects("v1", "PersistentVolume"))
-    movable = DrainPods(frozenset(pod["metadata"]["uid"] for pod in pods).difference(staying))
-    if not movable.uids:
-        return
-    for _ in range(DEADLINE // POLL):
-        _, blocker = await workload.evict_pods(host.name, force=True, pods=movable)
-        if not blocker:
+    movable = frozenset(pod["metadata"]["uid"] for pod in pods).difference(staying)
+    awaited = movable | {pod["metadata"]["uid"] for pod in pods if protects_empty_dir(view, pod)}
+    for _ in range(TOLERATION // POLL):
+        left = awaited & {pod["metadata"]["uid"] for pod in pods if not pod["metadata"].get("deletionTimestamp")}
+        if not left:
             return
-        context.progress(f"draining: {blocker}")
+        await workload.evict_pods(host.name, force=True, pods=DrainPods(movable))
+        context.progress(f"draining: {len(left)} pods left")
         await context.clock.sleep(POLL)
+        pods = await workload.pods_on(host.name)
 
 
 async def _movable_pods(context: Context, view: ClusterView, host: HostView, step: str) -> DrainPods:
