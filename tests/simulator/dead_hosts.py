@@ -20,10 +20,12 @@ from sealcluster.core.state import Cause
 from sealcluster.engine import polling
 from sealcluster.status.report import Report
 from sealcluster.status.warnings import warnings
-from simulator import clock, faults, specs
-from simulator.model import bmcs
+from simulator import add_ons, clock, faults, specs
+from simulator.hands_off import HandsOff
+from simulator.model import bmcs, lost_nodes
 from simulator.scenarios import Outcome, finish
 from simulator.simulation import Simulation, describe
+from simulator.true_ready import TrueReady
 
 STEP = 5.0
 UNTOLD = 120.0
@@ -123,6 +125,16 @@ class Night:
         fault = faults.Fault(0, self._rng.choice(OTHER_FAULTS), self._rng.randrange(1000), self._rng.choice((20, 90, 300)))
         self._sim.model.spawn(_ignoring_result(faults.inject(self._sim, [fault])), str(fault))
 
+    def set_aside(self, name: str | None) -> None:
+        """Put this host into maintenance, and end that of the others."""
+        desired = self._sim.desired
+        assert desired is not None
+        document = desired.spec.dump()
+        for host in document["hosts"]:
+            host["maintenance"] = host["name"] == name
+        self._sim.model.note(f"EVENT maintenance of {name}")
+        self._sim.submit(SealClusterSpec.model_validate(document), annotations=desired.annotations)
+
     def misbehave(self) -> Counter[str]:
         """Give BMCs their faults, and count them."""
         choices: dict[str, dict[str, Any]] = {
@@ -172,6 +184,16 @@ async def _until_ready(sim: Simulation, night: Night) -> None:
     raise AssertionError(f"not Ready in the morning; {describe(sim.operators[-1].last)}")
 
 
+def _add_judges(sim: Simulation) -> None:
+    judges = (PowerChecks(sim), HandsOff(sim), TrueReady(sim))
+
+    def judge(report: Report) -> None:
+        for each in judges:
+            each.report(report)
+
+    sim.on_report = judge
+
+
 def run(seed: int) -> tuple[Outcome, Counter[str]]:
     """Run the scenario of this seed. It succeeded if `Outcome.problems` is empty. Also counts its events and orders."""
     rng = random.Random(f"dead-hosts/{seed}")
@@ -183,7 +205,8 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
 
     async def scenario() -> None:
         sim = Simulation(seed, with_bmcs(spec, **swapped))
-        sim.on_report, night = PowerChecks(sim).report, Night(sim, rng)
+        night = Night(sim, rng)
+        _add_judges(sim)
         quirks = random.Random(f"quirks/{seed}")  # its own sequence, so that a seed keeps its events
         for name in names:
             bmc = sim.bmcs.of(name)
@@ -192,12 +215,20 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
             await sim.run_until(lambda report: report.ready and len(report.view.state.bmcs) == len(names), 2400)
             counts.update(night.misbehave())
             sim.bmcs.of(quirks.choice(names)).stray_refusals = quirks.randrange(3)
-            for name in events:
+            for name in names:
+                lost_nodes.add_stateful_pod(add_ons.api(sim), name, f"db-{name}")
+            maintenance_after = quirks.randrange(2 * len(events))  # in half of the nights
+            for number, name in enumerate(events):
                 sim.model.note(f"EVENT {name}")
                 await EVENTS[name](night)
+                if number == maintenance_after:
+                    counts["maintenance"] += 1
+                    night.set_aside(names[-1])
                 await asyncio.sleep(rng.choice((5, 70, 150, 320)))
             await asyncio.sleep(200)
             sim.model.note("MORNING")
+            if counts["maintenance"]:
+                night.set_aside(None)
             await _until_ready(sim, night)
             kube = sim.model.kube_of(sim.state_id())
             assert kube is not None

@@ -49,7 +49,7 @@ SAFEGUARDS = {
     "a host in maintenance is left alone": Safeguard(
         {"rules.gate.Gate.conflicts": none_of_them, "rules.waits.maintenance": nothing},
         "1+1 plain outside-operator 1 maintenance,newer-snapshots,rotate-authorities",
-        "the kubelet of w1 is changed during its maintenance",
+        "during its maintenance",
     ),
     "old records are held": Safeguard(
         {"engine.records_guard.RecordsGuard.review": no_review},

@@ -17,7 +17,7 @@ from simulator import dead_hosts, specs
 from simulator.dead_hosts import PowerChecks, with_bmcs
 from simulator.effects import Crash
 from simulator.model import bmcs
-from simulator.model.lost_nodes import ATTACHMENT, add_attached_pod, held_by
+from simulator.model.lost_nodes import ATTACHMENT, add_stateful_pod, held_by
 from simulator.model.objects import ObjectApi
 from simulator.model.volumes import add_local_volume
 
@@ -39,10 +39,7 @@ async def check_bmcs(sim):
 
 def add_database(sim, host):
     api = ObjectApi(sim.model, sim.kube)
-    add_attached_pod(api, host, "db-0")
-    metadata = {"name": "db-0", "ownerReferences": [{"kind": "StatefulSet", "name": "db", "controller": True}]}
-    spec = {"nodeName": host, "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data-db-0"}}]}
-    api.apply({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
+    add_stateful_pod(api, host, "db-0")
     return api
 
 

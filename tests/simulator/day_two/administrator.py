@@ -15,7 +15,7 @@ from sealcluster.core.state import StateRecord
 from sealcluster.status.report import Report
 from simulator import specs
 from simulator.day_two import STEP
-from simulator.day_two.checks import Checks, hosts_in_service
+from simulator.day_two.checks import Checks
 from simulator.day_two.lasting import Fault
 from simulator.day_two.manager import ManagedSimulation, Manager
 from simulator.day_two.outcomes import Outcomes
@@ -24,6 +24,7 @@ from simulator.dead_hosts import PowerChecks
 from simulator.model import bmcs
 from simulator.model.kube import ModelKube
 from simulator.model.machine import Machine
+from simulator.true_ready import hosts_in_service
 
 Entry = dict[str, Any]
 """An entry of spec.hosts or spec.images."""

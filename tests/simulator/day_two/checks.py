@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import lru_cache
 
-from sealcluster.api import ClusterImage, Host, SealClusterSpec
-from sealcluster.core.journal_steps import JOIN_JOB, SETTINGS_JOB, UPGRADE_JOB
-from sealcluster.core.state import MAINTENANCE, Cause
+from sealcluster.api import ClusterImage
+from sealcluster.core.journal_steps import SETTINGS_JOB, UPGRADE_JOB
 from sealcluster.pki.encryption import encryption_keys
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
-from sealcluster.rules.certificates import KUBELET_TRUST_JOB
 from sealcluster.status.report import Report
 from simulator import add_ons, invariants, logins, upgrades
+from simulator.hands_off import HandsOff
 from simulator.model import api_server_files, certificate_texts, kubelet
 from simulator.model.expiry import API_SERVER_CERTIFICATE
 from simulator.model.kube import ModelKube
@@ -20,11 +19,8 @@ from simulator.model.machine import ETCD_DATA, KUBELET_AUTHORITY, KUBELET_CERTIF
 from simulator.model.volumes import ReplicatedStorage
 from simulator.remedy_checks import refused_remedies
 from simulator.simulation import Simulation
+from simulator.true_ready import TrueReady, hosts_in_service
 
-_CHANGING_JOBS = (JOIN_JOB, SETTINGS_JOB, UPGRADE_JOB, KUBELET_TRUST_JOB)
-"""Jobs that restart a host's kubelet."""
-_TIME_TO_FINISH = 30.0
-"""Seconds after the drain for a maintenance in which an action that has begun may still start its next job."""
 keys_in = lru_cache(maxsize=64)(encryption_keys)
 
 
@@ -32,12 +28,6 @@ keys_in = lru_cache(maxsize=64)(encryption_keys)
 def _accepts(ca: str, certificate: str) -> bool:
     content = certificate_texts.read(certificate)
     return certificate_texts.identity(ca) in (content["issuer"], content["link"])
-
-
-def hosts_in_service(sim: Simulation, spec: SealClusterSpec) -> list[Host]:
-    """Return the hosts that a person has neither put into maintenance nor had switched off."""
-    off = {name for name, outage in sim.management.history[-1].outages.items() if outage.cause == Cause.OFF}
-    return [host for host in spec.hosts if not host.maintenance and host.name not in off]
 
 
 class Checks:
@@ -48,8 +38,8 @@ class Checks:
         self._used_keys: set[str] = set()
         self._newest_backup = 0.0
         self._authorities: set[str] = set()
-        self._set_aside: dict[str, tuple[float, int]] = {}
-        """For each host that is drained for its maintenance: since when, and how many changing jobs it has had."""
+        self._hands_off = HandsOff(sim)
+        self.ready = TrueReady(sim)
         self._updates_before_restore: int | None = None
         self.storage: ReplicatedStorage | None = None
         self.rotations = 0
@@ -58,6 +48,8 @@ class Checks:
     def report(self, report: Report) -> None:
         """Check a report of the operator, and the model at that moment."""
         invariants.check(self._sim, report)
+        self._hands_off.report(report)
+        self.ready.report(report)
         texts = (a for plan in report.plans.values() for a in plan.actions if a.waiting_for and not a.awaited)
         self._record(f"{action.phase} waits for {action.waiting_for} without data, so no cycle through it can be found" for action in texts)
         self._record(refused_remedies(report))
@@ -79,7 +71,6 @@ class Checks:
         self._record(self._refused_certificates(members, servers))
         self._record(self._displaced_backup())
         self._record(self._repeated_requests())
-        self._record(self._disturbed_maintenance())
         self._record(self._disturbed_restore())
         if any(api_server_files.UNKNOWN_FIELD.encode() in content for content in kube.api_server_files.values()):
             self._record(iter(["the cluster stores a file that API servers refuse"]))
@@ -160,20 +151,6 @@ class Checks:
                 self._authorities.add(_issuer(text))
         if len(self._authorities) > self.rotations + 1:
             yield f"{self.rotations} requests have replaced the certificate authorities {len(self._authorities) - 1} times"
-
-    def _disturbed_maintenance(self) -> Iterator[str]:
-        """A person works on a host in maintenance. Only a restore and a deletion need it all the same."""
-        sim, state = self._sim, self._sim.management.history[-1]
-        assert sim.desired is not None
-        needs_all_hosts = sim.desired.deleting or state.restore.running
-        drained = {name for name, entry in state.inventory.items() if entry.drained == MAINTENANCE and not needs_all_hosts}
-        before, self._set_aside, now = self._set_aside, {}, sim.model.now()
-        for name in (str(host.name) for host in sim.desired.spec.hosts if host.maintenance and host.name in drained):
-            jobs = sum(machine.startswith(f"{name}/") and step in _CHANGING_JOBS for machine, step, _, _ in sim.model.ledger.starts)
-            since, earlier_jobs = before.get(name, (now, jobs))
-            self._set_aside[name] = since, jobs
-            if jobs > earlier_jobs and now - since > _TIME_TO_FINISH:
-                yield f"the kubelet of {name} is changed during its maintenance"
 
     def _disturbed_restore(self) -> Iterator[str]:
         """An update writes to the etcd that the restore is about to replace, and starts what that has stopped."""

@@ -5,20 +5,20 @@ from __future__ import annotations
 from sealcluster.api.conditions import ConditionType
 from sealcluster.core.ports.workload import OUT_OF_SERVICE
 from sealcluster.status.report import Report
-from simulator.day_two import PATIENCE
+from simulator.day_two import PATIENCE, SILENCE
 from simulator.day_two.administrator import Administrator
+from simulator.day_two.containment import check_containment
 from simulator.day_two.remedies import attend
 from simulator.simulation import describe
 
 BETWEEN_LOOKS = 15.0
 """Virtual seconds between two looks at the status."""
-SILENCE = 60.0
-"""Virtual seconds without an operator or a command after which the administrator runs one."""
 
 
 async def settle(admin: Administrator) -> None:
     """Follow the status to Ready, also after the end of each maintenance, or to the end of the deletion. Raises AssertionError otherwise."""
     admin.model.note("ENDING")
+    await check_containment(admin)
     await _follow_status(admin)
     if admin.manager.deleting:
         _check_deletion(admin)
@@ -59,7 +59,7 @@ async def _follow_status(admin: Administrator) -> None:
 
 
 def _is_at_rest(admin: Administrator, report: Report) -> bool:
-    is_unnoticed = any(fault.lasts() and fault.prevents_ready() for fault in admin.faults)
+    is_unnoticed = admin.checks.ready.is_undecided or any(fault.lasts() and fault.prevents_ready() for fault in admin.faults)
     is_unfinished = bool(report.view.leaving) or admin.manager.deleting or admin.outcomes.awaits_snapshot
     return report.ready and not is_unfinished and not is_unnoticed
 

@@ -27,6 +27,10 @@ class Fault:
     """True for what the administrator has asked for, such as a maintenance. It also ends once the cluster is Ready with it."""
     delay: float = 0.0
     """Seconds after the first sign for which the administrator leaves it to SealCluster."""
+    withholds: str = ""
+    """The input that is missing while it lasts."""
+    repair_reads: tuple[str, ...] = ()
+    """The inputs without which SealCluster cannot repair it."""
     seen_at: float | None = None
 
 

@@ -17,9 +17,10 @@ from sealcluster.rules.etcd.restore import RESTORE_JOB
 from sealcluster.rules.etcd.snapshots import REQUESTED_JOB
 from sealcluster.status.report import Report
 from sealcluster.status.requests import requests
-from simulator.day_two.checks import hosts_in_service, keys_in
+from simulator.day_two.checks import keys_in
 from simulator.model.machine import KUBELET_AUTHORITY, Machine
 from simulator.simulation import Simulation
+from simulator.true_ready import hosts_in_service
 
 Missing = Callable[[], str]
 """Returns what is missing of an outcome; empty if nothing is."""

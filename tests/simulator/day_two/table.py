@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from sealcluster.api.remedies import ManagedBy
 from simulator.day_two.administrator import Administrator
-from simulator.day_two.operations import applications, faults, hosts, inputs, power, records, requests, updates
+from simulator.day_two.operations import applications, drift, faults, hosts, inputs, power, records, requests, updates
 from simulator.day_two.scenario import Cluster, Origin
 
 _WITH_IMAGES = (Origin.PLAIN, Origin.FLANNEL, Origin.BUILT_IN)
@@ -45,6 +45,7 @@ OPERATIONS: dict[str, Operation] = {
     "upgrade": Operation(updates.upgrade),
     "rollback": Operation(updates.roll_back, weight=0.5),
     "setting": Operation(updates.change_setting),
+    "proxy-setting": Operation(updates.change_proxy_setting, _WITH_IMAGES),
     "approval": Operation(updates.require_approval),
     "task": Operation(updates.run_task, _WITH_IMAGES),
     "dropped-gate": Operation(updates.upgrade_with_dropped_gate, _WITH_IMAGES, weight=0.3),
@@ -78,6 +79,8 @@ OPERATIONS: dict[str, Operation] = {
     "power-on": Operation(power.switch_on, after=("bmcs",), weight=0.5),
     "power-cycle": Operation(power.cycle, after=("bmcs",)),
     "freeze": Operation(power.freeze, after=("bmcs",)),
+    "failover": Operation(power.fail_over, hosts=2, after=("bmcs",)),
+    "dead-power-supply": Operation(power.break_power_supply, hosts=2, after=("bmcs",), weight=0.5),
     # add-ons and workloads
     "add-on": Operation(applications.install_add_on, _WITH_IMAGES),
     "add-on-value": Operation(applications.change_add_on, _WITH_IMAGES, after=("add-on",), weight=0.5),
@@ -97,6 +100,7 @@ OPERATIONS: dict[str, Operation] = {
     "replayed-annotations": Operation(records.replay_annotations, managers=_OPERATORS),
     "old-records": Operation(records.old_records, weight=2),
     # faults
+    "drift": Operation(drift.run_playbook, weight=2),
     "power-loss": Operation(faults.lose_power, weight=2),
     "power-return": Operation(faults.power_returns, after=("power-loss",), weight=0.5),
     "lost-host": Operation(faults.lose_host, hosts=2),
@@ -122,5 +126,6 @@ OPERATIONS: dict[str, Operation] = {
     "emptied-store": Operation(inputs.empty_store),
     "damaged-copy": Operation(inputs.damage_copy, _WITH_IMAGES),
     "broken-entry": Operation(inputs.break_entry, _WITH_IMAGES),
+    "missing-text": Operation(inputs.lose_text, _WITH_IMAGES, once=True, weight=2),
     "independence": Operation(inputs.check_independence, _WITH_IMAGES, once=True, weight=0),
 }

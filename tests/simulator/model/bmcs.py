@@ -29,6 +29,8 @@ class Bmc:
     """Seconds until an order takes effect. Meanwhile the state is PoweringOff or PoweringOn."""
     obeys: bool = True
     """False: it accepts orders, and does nothing."""
+    has_supply: bool = True
+    """False: the power goes off, and does not come on."""
     busy: int = 0
     """Orders that it still refuses."""
     boots: bool = True
@@ -126,6 +128,7 @@ class ModelBmcs:
             raise TransientError(f"switching {target.host}: 409 busy", reason=Reason.BMC_UNAVAILABLE, host=target.host)
         self._model.note(f"{bmc.machine}: its BMC is ordered {power}")
         bmc.orders.append(power)
+        self._model.ledger.on_order(bmc.machine, power)
         if bmc.obeys and bmc.changing_to is None:
             bmc.changing_to = power
             self._model.spawn(self._obey(bmc, power), f"bmc-{bmc.machine}")
@@ -136,7 +139,7 @@ class ModelBmcs:
         if power is Power.OFF:
             self._model.power_off(machine)
             bmc.hangs_at = 0
-        elif bmc.obeys and not self.has_power(machine.name):  # the machine may have been destroyed since the order
+        elif bmc.obeys and bmc.has_supply and not self.has_power(machine.name):  # the machine may have been destroyed since the order
             bmc.hangs_at = boot = machine.boots
             await asyncio.sleep(self._model.timing.sample("boot", machine.name))
             if bmc.boots and bmc.hangs_at == boot == machine.boots:

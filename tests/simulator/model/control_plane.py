@@ -291,6 +291,9 @@ class ControlPlanes:
                 node.addresses = frozenset({node.name, *machine.node_ips})
                 if kube.serving_bootstrap:
                     kube.request_serving_certificate(node.name, node.addresses)
+            if machine:
+                life, are_stale = (machine.boots, machine.era, node.uid), (each.stale for each in kube.nodes.values())
+                kube.proxy_set.sync(machine.name, life, kube.settings or kube.first_settings, are_stale)
             if machine and kube.cni and node.pod_subnet:
                 machine.connect_pods(node.pod_subnet)
                 self.pod_network.start_agent(machine, node, kube, now)

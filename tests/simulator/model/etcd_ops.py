@@ -323,6 +323,10 @@ async def refresh_configuration(run: Execution, op: RefreshConfiguration) -> Non
         api_server_files.store(machine, kube, op.config)
         api_server_files.remove_unused(machine)
         kube.settings = op.config.decode()
+        if op.addons:
+            texts = (kube.settings, *(pod.settings for pod in kube.proxy_set.pods.values()))
+            wanted, *read = (configs.documents(text.encode()).get("KubeProxyConfiguration") for text in texts)
+            kube.proxy_set.apply(replaces_pods=any(each != wanted for each in read))
         kube.version = configs.read_init(op.config, machine.hostname, machine.address).version
     for part in op.parts:
         machine.drop_part(part)

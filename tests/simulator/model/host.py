@@ -212,6 +212,7 @@ class ModelHost:
             return None
         self.model.note(f"{machine.name}: start {job.step} #{attempt} {job.digest[:8]} ({type(job.op).__name__})")
         self.model.ledger.started(self.model.now(), (f"{machine.name}/{machine.era}", *key))
+        self.model.ledger.on_job(machine.name, job.step)
         stops_timer = isinstance(job.op, ReleaseHost) and [other.key[0] for other in machine.jobs.running()] == [TIMER_JOB]
         if isinstance(job.op, CleanHost) or stops_timer:
             for cut in machine.jobs.interrupt():

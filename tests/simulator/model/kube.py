@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from sealcluster.core.facts import DeprecatedApi, ServingRequest
 from sealcluster.core.objects import ObjectId
 from simulator.model.etcd import EtcdCluster
+from simulator.model.kube_proxy import ProxyDaemonSet
 from simulator.model.objects import StoredObject
 
 Taint = tuple[str, str, str]
@@ -81,6 +82,7 @@ class ModelKube:
     """True once kubeadm has uploaded its configuration. No host can join earlier."""
     proxies: dict[str, float] = field(default_factory=dict)
     """Machine to the time from which its kube-proxy runs."""
+    proxy_set: ProxyDaemonSet = field(default_factory=ProxyDaemonSet)
     proxies_replaced_at: list[float] = field(default_factory=list)
     """When each pod of kube-proxy's latest rollout runs."""
     drained_without_proxy: set[str] = field(default_factory=set)

@@ -450,6 +450,7 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
         machine.healthy_manifests = {}
         copy_manifests(machine)
         if all(api_server_version(run.model.machine(n.machine)) == op.version for n in kube.nodes.values() if n.control_plane):
+            kube.proxy_set.apply(replaces_pods=True)
             kube.proxies_replaced_at = [run.now + PROXY_REPLACEMENT * (place + 1) for place in range(len(kube.nodes))]
     kubelet.write_config(machine, kube)
     await run.spend(0.3)

@@ -59,6 +59,7 @@ async def _configure(run: Execution, op: KubeadmConfigure) -> None:
         if version_numbers(version)[:2] != version_numbers(api_server_version(machine))[:2]:
             run.model.violate(f"{machine.name}: kubeadm {version} writes the static pods of {api_server_version(machine)}")
         kube.settings, kube.version = op.config.decode(), version
+        kube.proxy_set.apply(replaces_pods=False)
     await run.spend(0.3)
     if op.config:
         await _tune_etcd(run, stored_etcd_flags(kube))

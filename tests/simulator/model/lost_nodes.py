@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from sealcluster.core.objects import ObjectId
 from sealcluster.core.ports.workload import OUT_OF_SERVICE, Remains
-from simulator.model.kube import ModelNode
+from simulator.model.kube import ModelKube, ModelNode
 from simulator.model.objects import ObjectApi
 
 ATTACHMENT = ("storage.k8s.io/v1", "VolumeAttachment")
@@ -15,6 +15,21 @@ def add_attached_pod(api: ObjectApi, host: str, name: str) -> None:
     """Create a pod on this host, and the attachment of its network volume."""
     api.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": {"nodeName": host}})
     api.apply({"apiVersion": ATTACHMENT[0], "kind": ATTACHMENT[1], "metadata": {"name": name}, "spec": {"nodeName": host}})
+
+
+def add_stateful_pod(api: ObjectApi, host: str, name: str) -> None:
+    """Create a pod of a StatefulSet with a network volume on this host."""
+    add_attached_pod(api, host, name)
+    metadata = {"name": name, "ownerReferences": [{"kind": "StatefulSet", "name": "db", "controller": True}]}
+    spec = {"nodeName": host, "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": f"data-{name}"}}]}
+    api.apply({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
+
+
+def stateful_pods(kube: ModelKube, host: str) -> list[str]:
+    """Return the names of the pods of a Node that Kubernetes does not replace while they exist."""
+    pods = (each.body for key, each in kube.objects.items() if key.kind == "Pod")
+    own = (pod["metadata"] for pod in pods if pod["spec"].get("nodeName") == host)
+    return [pod["name"] for pod in own if any(owner["kind"] == "StatefulSet" for owner in pod.get("ownerReferences", ()))]
 
 
 def held_by(api: ObjectApi, host: str, kind: tuple[str, str]) -> list[ObjectId]:

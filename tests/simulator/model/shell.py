@@ -69,6 +69,8 @@ async def _script(run: Execution, cwd: str, words: list[str], env: Mapping[str, 
 def _builtin(run: Execution, cwd: str, word: str, rest: list[str]) -> None:
     if word == "kubectl":
         run.model.note(f"{run.machine.name}: kubectl {' '.join(rest[3:])}")
+        if "kube-proxy" in rest:
+            helm.reached_cluster(run).proxy_set.kubectl(rest)
     elif word == "exit":
         if int(rest[0]) != 0:
             raise Failed(int(rest[0]), f"exit {rest[0]}")

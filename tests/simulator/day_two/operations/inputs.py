@@ -13,6 +13,11 @@ from simulator.scenarios import tends_registry
 from simulator.simulation import describe
 
 _NO_SOURCE = has_reason(Reason.IMAGE_PULL_FAILED)
+_TEXTS = {
+    "config": ("Secret", "extra", {"yaml": "greeting: hello"}),
+    "registry login": ("Secret", "mirror", {"username": "puller", "password": "mirror-password"}),
+    "task": ("ConfigMap", "task", {"script": "echo done"}),
+}
 
 
 async def switch_sources(admin: Administrator) -> None:
@@ -23,7 +28,9 @@ async def switch_sources(admin: Administrator) -> None:
     def is_needed(report: Report) -> bool:
         return _NO_SOURCE(report) and not outages.hosts_have_everything(admin.sim, admin.spec, admin.lost)
 
-    admin.faults.append(Fault("no source answers", is_needed, lambda: setattr(images, "offline", False), lambda: images.offline))
+    admin.faults.append(
+        Fault("no source answers", is_needed, lambda: setattr(images, "offline", False), lambda: images.offline, withholds="images")
+    )
 
 
 async def empty_store(admin: Administrator) -> None:
@@ -54,7 +61,29 @@ async def break_entry(admin: Administrator) -> None:
         outages.mend_entries(admin.sim, admin.spec["images"])
         admin.apply()
 
-    admin.faults.append(Fault("a broken entry", has_reason(Reason.SECRET_MISSING, Reason.IMAGE_NOT_FOUND), fix))
+    admin.faults.append(Fault("a broken entry", has_reason(Reason.SECRET_MISSING, Reason.IMAGE_NOT_FOUND), fix, withholds="add-on"))
+
+
+async def lose_text(admin: Administrator) -> None:
+    """Let the spec refer to a registry's login, and perhaps to a config or a task. Then delete one of these texts."""
+    management, lost = admin.sim.management, admin.rng.choice(("config", *_TEXTS))
+    for text in _TEXTS.values():
+        management.set(*text)
+    mirror = {"url": "https://mirror.example", "credentialsSecretRef": {"name": "mirror"}}
+    admin.spec["registries"] = [{"name": "docker.io", "mirrors": [mirror]}]
+    if lost == "config":
+        admin.spec["configs"] = [{"path": "etc/extra.yaml", "dataFrom": {"secretKeyRef": {"name": "extra", "key": "yaml"}}}]
+    elif lost == "task":
+        admin.spec["rollout"]["task"] = {"configMapKeyRef": {"name": "task", "key": "script"}}
+    admin.apply()
+    await admin.until_ready(admin.rng.choice((0, 30, 400)))
+    kind, name, data = _TEXTS[lost]
+    admin.model.note(f"the {lost} is deleted")
+    management.drop(kind, name)
+    sign = has_reason(Reason.SECRET_MISSING)
+    admin.faults.append(Fault(f"the {lost} is missing", sign, lambda: management.set(kind, name, data), withholds=lost))
+    if admin.rng.random() < 0.5:
+        await admin.restart()  # a manager remembers the texts that it has read
 
 
 async def check_independence(admin: Administrator) -> None:

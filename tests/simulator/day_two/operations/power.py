@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from sealcluster.api import POWER_ANNOTATION
 from sealcluster.status.report import Report
+from simulator import add_ons
 from simulator.day_two.administrator import Administrator
 from simulator.day_two.lasting import Fault, names_host
 from simulator.day_two.operations.faults import stays_down
-from simulator.model import bmcs
+from simulator.day_two.operations.requests import take_snapshots
+from simulator.model import bmcs, lost_nodes
 
 TIME_FOR_A_REPAIR = 180.0
 """Seconds for which the administrator leaves a frozen host to `spec.hostRepair`."""
@@ -26,12 +28,27 @@ def _ask(admin: Administrator, verb: str, name: str) -> None:
     admin.apply({POWER_ANNOTATION: f"{verb}:{name}@{admin.new_value()}"})
 
 
+def _dispensable_host(admin: Administrator) -> str:
+    workers = [host["name"] for host in admin.hosts if "worker" in host["roles"]]
+    return str(admin.rng.choice(workers)) if workers and len(admin.control_plane()) < 3 else admin.any_host()
+
+
 async def switch_off(admin: Administrator) -> None:
     """Ask to switch a host off. It stays off until it is in the way, or the cluster is Ready without it."""
-    workers = [host["name"] for host in admin.hosts if "worker" in host["roles"]]
-    name = admin.rng.choice(workers) if workers and len(admin.control_plane()) < 3 else admin.any_host()
-    _ask(admin, "off", name)
+    _switch_off(admin, _dispensable_host(admin))
 
+
+async def fail_over(admin: Administrator) -> None:
+    """Switch off a host that has a database, also in the newest snapshots."""
+    name = _dispensable_host(admin)
+    lost_nodes.add_stateful_pod(add_ons.api(admin.sim), name, f"db-{admin.new_value()}")
+    await take_snapshots(admin)
+    _switch_off(admin, name)
+    await admin.until_ready(120)
+
+
+def _switch_off(admin: Administrator, name: str) -> None:
+    _ask(admin, "off", name)
     machine = admin.model.machine(name)
 
     def press_button() -> None:
@@ -71,3 +88,19 @@ async def freeze(admin: Administrator) -> None:
     if machine.powered:
         admin.sim.bmcs.freeze(machine.name)
         stays_down(admin, machine, delay=0.0 if admin.manager.by_commands else TIME_FOR_A_REPAIR)
+
+
+async def break_power_supply(admin: Administrator) -> None:
+    """Let a host stay off in its repair or its power cycle, whatever its BMC is told, until a person replaces the part."""
+    name = _dispensable_host(admin)
+    bmc = admin.sim.bmcs.of(name)
+    if name in admin.lost or not admin.model.machine(name).powered:
+        return
+    if admin.manager.by_commands or admin.rng.random() < 0.5:
+        _ask(admin, "cycle", name)
+    else:
+        admin.sim.bmcs.freeze(name)
+        stays_down(admin, admin.model.machine(name), delay=TIME_FOR_A_REPAIR)
+    bmc.has_supply = False
+    await admin.wait(240, until=lambda _report: not admin.sim.bmcs.has_power(name))
+    admin.faults.append(Fault(f"{name} has a dead power supply", names_host(name), lambda: setattr(bmc, "has_supply", True), delay=120.0))

@@ -37,6 +37,18 @@ async def change_setting(admin: Administrator) -> None:
         admin.apply()
 
 
+async def change_proxy_setting(admin: Administrator) -> None:
+    """Change a setting of kube-proxy, and perhaps revert it. Updates may go on beside a host that is away from now on."""
+    before = admin.spec["kubeadm"].get("kubeProxy") or {}
+    admin.spec["rollout"]["maxUnavailable"] = 2
+    admin.set_kubeadm(kubeProxy={**before, "conntrack": {"min": 200_000 + int(admin.new_value())}})
+    admin.apply()
+    if admin.rng.random() < 0.3:
+        await admin.until_ready(admin.rng.choice((30, 120)))
+        admin.set_kubeadm(kubeProxy=before)
+        admin.apply()
+
+
 async def require_approval(admin: Administrator) -> None:
     """Make updates wait for a person from now on, and ask for one."""
     admin.spec["rollout"]["approval"] = "Manual"
