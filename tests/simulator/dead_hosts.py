@@ -18,6 +18,7 @@ from sealcluster.core.ports.power import Power
 from sealcluster.core.ports.workload import OUT_OF_SERVICE
 from sealcluster.core.state import Cause
 from sealcluster.engine import polling
+from sealcluster.rules.power.outages import OFF_DEADLINE
 from sealcluster.status.report import Report
 from sealcluster.status.warnings import warnings
 from simulator import add_ons, clock, faults, specs
@@ -68,6 +69,8 @@ class PowerChecks:
         told = {problem.host for problem in report.problems if problem.reason is Reason.HOST_NOT_REPAIRED}
         forgotten = {name for name, orders in self._forgotten.items() if orders == len(sim.bmcs.of(name).orders)}
         told |= forgotten & {problem.host for problem in report.problems if IF_OFF in problem.remedy or "bring it back" in problem.remedy}
+        # Nothing can tell that a cut which was given up has happened after all, on a host that may be off for its maintenance.
+        told |= {str(host.name) for host in report.view.spec.hosts if host.maintenance and sim.bmcs.of(str(host.name)).delay > OFF_DEADLINE}
         for name in report.view.hosts.keys() & sim.model.machines.keys():
             is_off_by_us = sim.bmcs.of(name).orders[-1:] == [Power.OFF] and not sim.bmcs.has_power(name)
             if not is_off_by_us or name in told or any(text.startswith(f"{name} ") for text in warnings(report.view)):

@@ -5,10 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from sealcluster.api import POWER_ANNOTATION
+from sealcluster.core.journal_steps import DEFRAGMENT_JOB, ETCD_QUOTA_JOB
 from sealcluster.core.power import PowerRequest
 from sealcluster.engine.executor import FENCE
+from sealcluster.phases.etcd_space import CLEAR_JOB
 from sealcluster.rules.etcd.safeguards import SAFEGUARDS_JOB
 from sealcluster.rules.etcd.snapshots import SNAPSHOT_JOBS
+from sealcluster.rules.firewall import FIREWALL
 from sealcluster.status.report import Report
 from simulator.simulation import Simulation
 
@@ -16,6 +19,8 @@ JOB_UNDER_WAY, ORDER_UNDER_WAY = 30.0, 5.0
 """Seconds after the start of a maintenance in which a job or an order may still arrive."""
 _HARMLESS_JOBS = frozenset({FENCE, SAFEGUARDS_JOB, *SNAPSHOT_JOBS})
 """They write only SealCluster's own records and snapshots."""
+_JOBS_FOR_A_FULL_ETCD = frozenset({DEFRAGMENT_JOB, ETCD_QUOTA_JOB, CLEAR_JOB})
+"""One full member keeps the whole cluster from writing."""
 
 
 @dataclass
@@ -61,8 +66,17 @@ class HandsOff:
             return
         assert sim.desired is not None
         is_asked_of_all_hosts = sim.desired.deleting or sim.management.history[-1].restore.running
-        if not is_asked_of_all_hosts:
+        if not is_asked_of_all_hosts and not self._is_needed_by_others(name, step):
             sim.model.violate(f"{name} gets the job {step} during its maintenance")
+
+    def _is_needed_by_others(self, name: str, step: str) -> bool:
+        """Return True for the exceptions that the manual names: the firewall, a full etcd, and a member that is half replaced."""
+        kube = self._sim.model.kube_of(self._sim.state_id())
+        if step in _JOBS_FOR_A_FULL_ETCD:
+            return kube is not None and bool(kube.etcd.alarms)
+        treatment = self._sim.management.history[-1].treatments.get(name)
+        is_half_replaced = treatment is not None and bool(treatment.member)
+        return step == FIREWALL or (is_half_replaced and step.startswith("etcd-"))
 
     def _order(self, name: str, power: str) -> None:
         if self._has_lasted(name, ORDER_UNDER_WAY) and not self._hosts[name].is_power_requested:

@@ -66,6 +66,10 @@ class TrueReady:
                 yield f"{host.name} {obstacle}"
             elif spec.images:  # an adopted cluster runs whatever it runs
                 yield from (f"{name} on {host.name} differs from the spec" for name in _outdated(spec, host, kube, machine))
+            if machine.name in model.control_planes.pod_network.closed_kubelets and spec.dump().get("healthChecks", {}).get(
+                "kubelets", True
+            ):
+                yield f"no API server reaches the kubelet of {host.name}"
         for name in (node.name for node in kube.nodes.values() if not model.machine(node.machine).powered):
             # Without the proof that a host is off, only a person may free its pods. The status must then ask for that.
             untold = (pod for pod in stateful_pods(kube, name) if not any(pod in text for text in warnings(report.view)))
@@ -76,11 +80,13 @@ class TrueReady:
         planes = self._sim.model.control_planes
         if not planes.kubelet_reports(machine, kube, self._sim.model.now()):
             return "has no kubelet that reaches the API"
+        network = planes.pod_network
+        has_proxy = "kube-proxy" not in kube.deleted_addons and machine.name not in network.broken_proxies
+        if not has_proxy or not network.follows_services(machine):
+            return "does not follow changes of Services"
         if machine.units.refusals or kube.pod_refusal or kube.etcd.alarms:
             return "cannot start a pod"
-        if "kube-proxy" in kube.deleted_addons or machine.name in planes.pod_network.broken_proxies:
-            return "does not follow changes of Services"
-        return "has no cluster DNS" if "coredns" in kube.deleted_addons else ""
+        return "has no cluster DNS" if network.dns_crash or "coredns" in kube.deleted_addons else ""
 
 
 def _outdated(spec: SealClusterSpec, host: Host, kube: ModelKube, machine: Machine) -> Iterator[str]:
@@ -95,7 +101,10 @@ def _outdated(spec: SealClusterSpec, host: Host, kube: ModelKube, machine: Machi
         yield "etcd"
     if pod := kube.proxy_set.pods.get(machine.name):
         read, stored = (_document(text, "KubeProxyConfiguration") for text in (pod.settings, kube.settings or kube.first_settings))
-        if read != stored or not _includes(read, wanted.kube_proxy or {}):
+        # Auto allows every mode, and chooses another one from v1.35 on. Each pod follows at its next start.
+        free = ("mode", "ipvs") if spec.network.proxy_mode == "Auto" and read.get("mode") != stored.get("mode") else ()
+        is_stale = any(read.get(name) != stored.get(name) for name in {*read, *stored}.difference(free))
+        if is_stale or not _includes(read, wanted.kube_proxy or {}):
             yield "the configuration of kube-proxy"
         elif pod.revision != kube.proxy_set.revision:
             yield "the pod of kube-proxy"

@@ -35,6 +35,7 @@ _ONLY_IF_SET = frozenset(
         "abandoned",
         "allowed_rejoins",
         "application",
+        "asked_in_maintenance",
         "awaited_removal",
         "data",
         "descriptions",
@@ -45,6 +46,7 @@ _ONLY_IF_SET = frozenset(
         "mounts",
         "outages",
         "power_request",
+        "proxy_settings",
         "rejoining",
         "removal_requested",
         "removed_machines",
@@ -342,7 +344,7 @@ class Step(StrEnum):
     SWITCH_OFF = "switch-off"
     FREE = "free"
     OFF = "off"
-    """Nothing, until a person switches the host on."""
+    """Nothing, until a person switches the host on, or ends the maintenance that keeps it off."""
     SWITCH_ON = "switch-on"
     BOOT = "boot"
     ENDED = "ended"
@@ -372,6 +374,8 @@ class Outage(Record):
     """Why it ended although the host was never off."""
     urgent: bool = False
     """True if it was accepted as the repair of a cluster that is down, so that it needs neither a drain nor a quorum."""
+    asked_in_maintenance: bool = False
+    """True if a person has asked for it since the spec last put the host into maintenance."""
 
     @property
     def may_be_off(self) -> bool:
@@ -474,6 +478,8 @@ class StateRecord(Record):
     made_from: Mapping[str, str] = field(default_factory=dict)
     """Spec fields that are fixed after creation, with their values at the start of `kubeadm init` (`api.made_from`). Empty in records of releases
     that did not store them."""
+    proxy_settings: str = ""
+    """Identity of the settings that the pods of kube-proxy have read (`rules.rollout.kube_proxy`); empty: those in `made_from`."""
     accepted: Mapping[str, Any] = field(default_factory=dict)
     """The last accepted spec, as in YAML. The cluster is managed by it while a newer one is refused."""
     hardened: bool = False

@@ -7,7 +7,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.ops import Claim, Job
-from sealcluster.core.permits import HOST_WORK, OUT_OF_SERVICE, WITHOUT_ETCD
+from sealcluster.core.permits import HOST_WORK, OUT_OF_SERVICE, UPKEEP, WITHOUT_ETCD
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
@@ -20,7 +20,7 @@ from sealcluster.rules.preflight.checks import excluded, preflight
 
 CLAIM = ActionType("claim", "claim", Stops.NOTHING)
 # A host may get another address at any time, and leave the spec right afterwards. Only its record changes then.
-UPDATE = ActionType("update", "update its record", Stops.NOTHING, permit=HOST_WORK.also_during(*WITHOUT_ETCD, *OUT_OF_SERVICE))
+UPDATE = ActionType("update", "update its record", Stops.NOTHING, permit=UPKEEP.also_during(*WITHOUT_ETCD, *OUT_OF_SERVICE))
 
 
 class ClaimHosts(Phase):

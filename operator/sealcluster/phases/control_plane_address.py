@@ -8,7 +8,7 @@ it when the spec has no address any more.
 from sealcluster.api.conditions import Reason
 from sealcluster.core.host_view import HostView
 from sealcluster.core.paths import ADDRESS_FILES
-from sealcluster.core.permits import HOST_WORK
+from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -26,7 +26,7 @@ class ControlPlaneAddress(Phase):
 
     name = "control-plane-address"
     title = "setting up the control-plane VIP"
-    permit = HOST_WORK
+    permit = UPKEEP
     stall_reason = Reason.ENDPOINT_UNREACHABLE
 
     def plan(self, view: ClusterView) -> PhasePlan:

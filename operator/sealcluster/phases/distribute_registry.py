@@ -17,7 +17,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.images import image_set
 from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.ops import CommitRegistry, FetchParts, Job, PrepareRegistry, RunScript
-from sealcluster.core.permits import CLUSTER_WORK, HOST_WORK, Permit
+from sealcluster.core.permits import CLUSTER_WORK, UPKEEP, Input, Permit
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -55,7 +55,7 @@ class DistributeRegistry(Phase):
 
     name = "distribute-registry"
     title = "filling the registry"
-    permit = HOST_WORK
+    permit = UPKEEP
     milestone = True
     stall_reason = Reason.REGISTRY_FAILED
     background_jobs = frozenset({COPY_JOB})
@@ -80,7 +80,8 @@ class DistributeRegistry(Phase):
 
     def permit_of(self, view: ClusterView, action: Action) -> Permit:
         """Count the steps towards a filled registry as work for the whole cluster while no registry has all images."""
-        return CLUSTER_WORK if action.type in (START, OFFER, SYNC) and not _complete_registries(view) else self.permit
+        is_for_cluster = action.type in (START, OFFER, SYNC) and not _complete_registries(view)
+        return CLUSTER_WORK.without(Input.HOST_FILES) if is_for_cluster else self.permit
 
     def _next_step(self, view: ClusterView, host: HostView) -> Action | None:
         """Return the first step that a registry host lacks: start the registry, offer the parts, fill the registry."""
@@ -233,9 +234,11 @@ def _has_registry_files(view: ClusterView, host: HostView) -> bool:
     """Return True if the host has a root file system with which its registry can run.
 
     An outdated host serves with its old files, because its registry gets the new images before any host is updated.
+    So does a registry that runs while a missing text keeps anybody from knowing which files the host should have.
     """
     is_outdated = not view.images_for(host)
-    return is_outdated or rootfs_ready(view, host)
+    keeps_its_files = not view.updates.rootfs_digests.get(host.name) and _registry_started(view, host)
+    return is_outdated or keeps_its_files or rootfs_ready(view, host)
 
 
 def _registry_started(view: ClusterView, host: HostView) -> bool:
@@ -342,7 +345,7 @@ def _plan_copies(view: ClusterView) -> Iterator[Action]:
 
 def _can_make_copy(view: ClusterView, host: HostView) -> bool:
     """Return True if the host answers, may be changed, and has known images."""
-    if host.facts is None or not HOST_WORK.allows(host) or host.foreign or _would_lack_images(view, host):
+    if host.facts is None or not UPKEEP.allows(host) or host.foreign or _would_lack_images(view, host):
         return False
     return bool(view.desired_images(host))
 

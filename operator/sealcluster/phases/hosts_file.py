@@ -10,7 +10,7 @@ from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
 from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.ops import Job, WriteHosts
-from sealcluster.core.permits import HOST_WORK
+from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -24,7 +24,7 @@ class HostsFile(Phase):
 
     name = "hosts-file"
     title = "writing /etc/hosts"
-    permit = HOST_WORK.also_during(Activity.REMOVAL)  # it serves until its replacement has joined
+    permit = UPKEEP.also_during(Activity.REMOVAL)  # it serves until its replacement has joined
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan a new block for each claimed host whose entries differ.

@@ -13,7 +13,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import ConnectKubelet, Job, WriteBalancer
 from sealcluster.core.paths import MANIFESTS
-from sealcluster.core.permits import HOST_WORK
+from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase, provisioning
@@ -45,7 +45,7 @@ class LoadBalancer(Phase):
 
     name = "load-balancer"
     title = "configuring the workers' load balancers"
-    permit = HOST_WORK
+    permit = UPKEEP
     stall_reason = Reason.ENDPOINT_UNREACHABLE
 
     def plan(self, view: ClusterView) -> PhasePlan:

@@ -22,7 +22,7 @@ from sealcluster.rules.names import CHECK_BMCS, POWER
 from sealcluster.rules.power import messages, outages, repair
 from sealcluster.rules.power.outages import CALL_OFF, FREE, SWITCH_OFF, SWITCH_ON
 from sealcluster.rules.power.proof import current_record, is_check_due
-from sealcluster.rules.power.requests import is_served_despite_hold, is_still_urgent, may_cycle_despite_hold
+from sealcluster.rules.power.requests import is_held_by_maintenance, is_served_despite_hold, is_still_urgent, may_cycle_despite_hold
 from sealcluster.rules.requests import requested
 
 SERVE = ActionType("serve", "accept or refuse the power request", Stops.NOTHING)
@@ -99,11 +99,13 @@ class PowerControl(Phase):
         return ()
 
     def is_withdrawn(self, view: ClusterView, action: Action) -> bool:
-        """Return True for the freeing of a host that was said to be off, and answers."""
+        """Return True for the freeing of a host that was said to be off and answers, and for powering on one that is now in maintenance."""
         host = view.hosts.get(action.host)
-        if action.type is not FREE or host is None or host.outage is None:
+        if host is None or host.outage is None:
             return False
-        return outages.has_returned(view, host, host.outage)
+        if action.type is SWITCH_ON:
+            return is_held_by_maintenance(host, host.outage)
+        return action.type is FREE and outages.has_returned(view, host, host.outage)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Carry out one step."""

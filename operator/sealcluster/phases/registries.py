@@ -8,7 +8,7 @@ from sealcluster.core.builtin import inputs_of
 from sealcluster.core.errors import invalid_spec
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import File, Job, WriteRegistries
-from sealcluster.core.permits import HOST_WORK, Input
+from sealcluster.core.permits import UPKEEP, Input
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -29,13 +29,13 @@ class Registries(Phase):
 
     name = "registries"
     title = "configuring registries"
-    permit = HOST_WORK
+    permit = UPKEEP
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan to write the files on each host that has our container runtime and other files than the spec's."""
         if not view.images or not view.registry_password:
             return PhasePlan()
-        if any(problem.missing in (Input.HOST_FILES, Input.REGISTRY_FILES) for problem in view.problems):
+        if any(problem.missing is Input.REGISTRY_FILES for problem in view.problems):
             return PhasePlan()
         wanted = {file.path: hashlib.sha256(file.content).hexdigest() for file in _wanted_files(view)}
         actions = []

@@ -14,6 +14,7 @@ upgraded stay: only a restore of etcd rolls them back, and a person has to ask f
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import IMAGES, worded
@@ -31,7 +32,7 @@ from sealcluster.core.journal_steps import (
     UPDATE_JOB,
     UPGRADE_JOB,
 )
-from sealcluster.core.ops import Job, PatchEtcd, PutFiles, ReconnectClients, RunCommands
+from sealcluster.core.ops import Job, PatchEtcd, PutFiles, ReconnectClients
 from sealcluster.core.paths import MANIFESTS
 from sealcluster.core.permits import HOST_WORK, Input, Permit
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
@@ -71,6 +72,7 @@ from sealcluster.rules.pull_container_images import pulled, pulled_or_failed
 from sealcluster.rules.rollout import flag_check
 from sealcluster.rules.rollout.approval import missing_restore, plan_digest
 from sealcluster.rules.rollout.estimate import estimate
+from sealcluster.rules.rollout.kube_proxy import RESTART_PROXY_JOB, is_restart_due, restart_job, with_proxy_change_begun
 from sealcluster.rules.rollout.operating_system import REBOOT_JOB, TASK_JOB, next_job, reason_for_os_work, reason_to_await_reboot
 from sealcluster.rules.rollout.progress import (
     begins_with_drain,
@@ -108,9 +110,6 @@ UNCORDON = ActionType("uncordon", "uncordon", Stops.NOTHING, permit=HOST_WORK)
 RECORD = ActionType("record", "record the new version and settings", Stops.NOTHING, permit=_ON_ANY_MEMBER)
 
 BEGUN = "its update has begun"
-RESTART_PROXY_JOB = "restart-kube-proxy"
-KUBE_PROXY_SETTINGS = ("spec.kubeadm.kubeProxy", "spec.network.proxyMode")
-"""Settings that only kube-proxy reads."""
 _FAILURES = {
     RECONNECT_JOB: Reason.HOST_CHANGE_FAILED,
     ETCD_PATCH_JOB: Reason.KUBEADM_UPGRADE_FAILED,
@@ -187,7 +186,7 @@ class Rollout(Phase):
     def _record_action(self, view: ClusterView) -> Action:
         """Return the action that records what the hosts run, after it has restarted kube-proxy if that is due."""
         why = "the hosts run other images or settings than on record"
-        if view.leader is not None and _kube_proxy_is_outdated(view):
+        if view.leader is not None and is_restart_due(view):
             # The restart is a job on a host, so the action has to take its turn in that host's queue.
             return Action(self.name, RECORD, view.leader.name, why=why, job=RESTART_PROXY_JOB)
         return Action(self.name, RECORD, why=why)
@@ -419,7 +418,8 @@ class Rollout(Phase):
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Carry out one step of the rollout. Each is safe to repeat after a crash at any point."""
         if action.type is RECORD:
-            await self._restart_kube_proxy(context, view)
+            if action.job == RESTART_PROXY_JOB:
+                await context.executor.run(action.host, restart_job(view), reason=Reason.SETTINGS_FAILED)
             await context.executor.update_state(lambda state: with_updates_recorded(view, state))
             return
         host = view.hosts[action.host]
@@ -436,6 +436,10 @@ class Rollout(Phase):
             if host.foreign and not update_begun(view, host):
                 await prepare(context, view, host)
             await _record_working_network(context, view)
+        if host.is_control_plane and action.type in (CONFIGURE, UPGRADE):
+            begun = partial(with_proxy_change_begun, view, replaces_pods=action.type is UPGRADE)
+            if begun(view.state) != view.state:
+                await context.executor.update_state(begun)
         begins_update = action.type in (DRAIN, UNDRAINED, CONFIGURE)
         if begins_update and spec_changed(view, host) and service_runs(view, host):
             # The service for the control plane's address may differ in this release of SealCluster. Its restart can
@@ -493,22 +497,6 @@ class Rollout(Phase):
             job = Job(UPDATE_JOB, view.updates.update_digest(host), PutFiles(), timeout=60)
             await executor.run(host.name, job, reason=Reason.HOST_CHANGE_FAILED)
 
-    @staticmethod
-    async def _restart_kube_proxy(context: Context, view: ClusterView) -> None:
-        """Restart kube-proxy if its settings have changed, because it reads them only at its start.
-
-        This comes after all hosts have their other settings: `kubeadm upgrade` applies the DaemonSet again, and would
-        undo an earlier restart.
-        """
-        if view.leader is None or not _kube_proxy_is_outdated(view):
-            return
-        kubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system"
-        absent = f"{kubectl} get daemonset kube-proxy 2>&1 | grep -q NotFound"  # a cluster may go without it
-        command = f"{kubectl} rollout restart daemonset kube-proxy || {absent}"
-        op = RunCommands(paths.rootfs(view.name), (command,))
-        job = Job(RESTART_PROXY_JOB, view.updates.settings, op, timeout=60)
-        await context.executor.run(view.leader.name, job, reason=Reason.SETTINGS_FAILED)
-
 
 def _ends_an_update(view: ClusterView, action: Action) -> bool:
     """Return True for a step on a host whose update has begun."""
@@ -521,12 +509,6 @@ def _takes_pods_after_refusal(view: ClusterView, host: HostView) -> bool:
     if not is_drained or not needs_settings(view, host) or not has_refused(view, host):
         return False
     return host.name not in view.updates.updating and reason_for_os_work(view, host) is None
-
-
-def _kube_proxy_is_outdated(view: ClusterView) -> bool:
-    """Return True if the settings that are about to be recorded differ in one that kube-proxy reads."""
-    new_settings = with_updates_recorded(view, view.state).made_from
-    return any(new_settings.get(path) != view.state.made_from.get(path) for path in KUBE_PROXY_SETTINGS)
 
 
 async def _record_working_network(context: Context, view: ClusterView) -> None:

@@ -21,6 +21,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.rules.certificates import hosts_with_old_authorities
 from sealcluster.rules.etcd.restore import RESTORE_JOB, control_plane_on_record, restore_digest
 from sealcluster.rules.etcd.snapshots import open_request
+from sealcluster.rules.power.outages import step_after_freeing
 from sealcluster.rules.requests import requested
 from sealcluster.status.conditions import shorten
 
@@ -82,7 +83,8 @@ def _state(view: ClusterView, annotation: str) -> RequestState:
     elif annotation == REPAIR_ANNOTATION:
         running = record.is_treated(record.repair_request.partition("@")[0].strip())
     elif annotation == POWER_ANNOTATION:
-        running = any(outage.request == record.power_request and outage.step != Step.OFF for outage in record.outages.values())
+        outages = (outage for outage in record.outages.values() if outage.request == record.power_request)
+        running = any(outage.step != Step.OFF or step_after_freeing(outage) is Step.SWITCH_ON for outage in outages)
     else:
         current = view.annotations.get(annotation) == record.snapshot_request
         running = current and any(open_request(view, h) for h in view.serving_control_plane if h.facts is not None)

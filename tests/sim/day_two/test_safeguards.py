@@ -4,6 +4,7 @@ from typing import NamedTuple
 
 import pytest
 
+from sealcluster.core.permits import HOST_WORK
 from simulator.day_two.runner import run
 from simulator.day_two.scenario import Scenario
 
@@ -50,6 +51,31 @@ SAFEGUARDS = {
         {"rules.gate.Gate.conflicts": none_of_them, "rules.waits.maintenance": nothing},
         "1+1 plain outside-operator 1 maintenance,newer-snapshots,rotate-authorities",
         "during its maintenance",
+    ),
+    "a maintenance stops the orders of a repair": Safeguard(
+        {"rules.power.outages.is_held_by_maintenance": nothing, "phases.power.is_held_by_maintenance": nothing},
+        "1+1 plain outside-operator 2 bmcs,dead-power-supply,maintenance",
+        "w1 gets the power order On during its maintenance",
+    ),
+    "kube-proxy is restarted": Safeguard(
+        {"phases.rollout.is_restart_due": nothing},
+        "1+1 plain outside-operator 1 bmcs,power-off,proxy-setting",
+        "Ready although the configuration of kube-proxy on m1 differs",
+    ),
+    "hosts that are off are freed after a restore": Safeguard(
+        {"phases.steps.after_restore.hosts_left_off": none_of_them, "status.warnings.power_warnings": lambda _view: ["w1 is off"]},
+        "1+1 plain outside-operator 1 bmcs,failover,restore",
+        "waits on w1, which is off",
+    ),
+    "a kube-proxy that misses changes is noticed": Safeguard(
+        {"engine.observer.misses_service_changes": nothing},
+        "1+1 flannel outside-operator 1 stale-proxy",
+        "does not follow changes of Services",
+    ),
+    "a repair needs only the inputs that it reads": Safeguard(
+        {"phases.hosts_file.HostsFile.permit": HOST_WORK},
+        "1+1 plain outside-operator 14 missing-text,drift",
+        "w1 has a new /etc/hosts, and its repair has waited for the config",
     ),
     "old records are held": Safeguard(
         {"engine.records_guard.RecordsGuard.review": no_review},

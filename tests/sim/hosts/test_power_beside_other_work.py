@@ -4,12 +4,14 @@ import asyncio
 
 import pytest
 
-from sealcluster.api import POWER_ANNOTATION, Reason, RequestState, SealClusterSpec
+from sealcluster.api import POWER_ANNOTATION, RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION, Reason, RequestState, SealClusterSpec
 from sealcluster.status.requests import requests
+from sealcluster.status.warnings import warnings
 from sim.hosts.test_dead_hosts import CYCLE, add_database, ask, orders, problem_of, send, with_proofs, without_a_trace
 from sim.simulate import cluster, rows
 from simulator import specs
 from simulator.dead_hosts import with_bmcs
+from simulator.model.lost_nodes import stateful_pods
 
 PAIR = with_bmcs(cluster("m1", "w1"), after=None)
 TRIO = with_bmcs(cluster("m1", "m2", "m3"), after=None)
@@ -204,3 +206,141 @@ def test_a_missing_text_of_a_config_holds_back_neither_the_drain_nor_the_return_
         assert (orders(sim), sim.kube.nodes["w1"].unschedulable) == ({"w1": CYCLE}, False)
 
     with_proofs(PAIR, scenario)
+
+
+def set_aside(sim, name):
+    hosts = [{**host, "maintenance": host["name"] == name} for host in sim.desired.spec.dump()["hosts"]]
+    sim.submit(_with(sim.desired.spec, hosts=hosts), annotations=sim.desired.annotations)
+
+
+@pytest.mark.parametrize(
+    ("hosts", "cause", "end"),
+    [
+        (("m1", "w1"), "repair", "maintenance ends"),
+        (("m1", "w1"), "cycle", "power on"),
+        pytest.param(("m1", "w1"), "cycle in an earlier maintenance", "maintenance ends", marks=pytest.mark.thorough),
+        pytest.param(("m1", "m2", "m3"), "repair", "power on", marks=pytest.mark.thorough),
+    ],
+)
+def test_a_host_that_is_put_into_maintenance_while_it_is_off_stays_off_until_a_person_wants_it(hosts, cause, end):
+    name = hosts[-1]
+
+    async def scenario(sim):
+        bmc = sim.bmcs.of(name)
+        bmc.has_supply = False
+        if cause == "repair":
+            sim.bmcs.freeze(name)
+        else:
+            set_aside(sim, None if cause == "cycle" else name)
+            send(sim, f"cycle:{name}")
+        await sim.until(lambda _: bmc.orders == CYCLE, 900)
+        set_aside(sim, None)
+        await asyncio.sleep(300)
+        set_aside(sim, name)
+        await asyncio.sleep(10)
+        before, bmc.has_supply = len(bmc.orders), True
+        await asyncio.sleep(600)
+        assert (bmc.orders[before:], sim.bmcs.has_power(name)) == ([], False)
+        assert sim.last.problems == ()
+        assert any(text.startswith(f"{name} is off") and "to power it on" in text for text in warnings(sim.last.view))
+        assert RequestState.DONE not in [request.state for request in requests(sim.last.view)]
+        if end == "power on":
+            assert (await ask(sim, f"on:{name}")).state is RequestState.DONE
+            assert sim.machine(name).powered
+        set_aside(sim, None)
+        await sim.settled()
+        await without_a_trace(sim)
+
+    with_proofs(with_bmcs(cluster(*hosts)), scenario)
+
+
+def test_a_maintenance_calls_off_a_power_cut_that_still_waits():
+    async def scenario(sim):
+        sim.kube.blocked_evictions["w1"] = "a PDB"
+        send(sim, "cycle:w1")
+        await sim.until(lambda r: "w1" in r.view.state.outages, 60)
+        set_aside(sim, "w1")
+        sim.kube.blocked_evictions.clear()
+        assert "it was put into maintenance after the request" in (await ask(sim, "cycle:w1")).message
+        assert orders(sim) == {}
+        assert (await ask(sim, "cycle:w1@again")).state is RequestState.DONE
+        assert orders(sim) == {"w1": CYCLE}
+
+    with_proofs(PAIR, scenario)
+
+
+@pytest.mark.parametrize("way", ["off", "cycle", "is-off"])
+def test_pods_that_a_restore_puts_back_on_a_host_that_is_off_are_freed_with_its_bmc_and_named_without(way):
+    async def scenario(sim):
+        add_database(sim, "w1")
+        earlier = sim.machine("m1").snapshots
+        sim.submit(PAIR, annotations={SNAPSHOT_ANNOTATION: "1"})
+        await sim.until(lambda _: sim.machine("m1").snapshots != earlier, 120)
+        snapshot = f"m1/{sim.machine('m1').snapshots[0].revision}"
+        sim.bmcs.of("w1").has_supply = False
+        if way == "is-off":
+            sim.model.power_off(sim.machine("w1"))
+        send(sim, f"{way}:w1")
+        await sim.until(lambda r: any(outage.freed for outage in r.view.state.outages.values()), 600)
+        assert stateful_pods(sim.kube, "w1") == []
+        sim.submit(PAIR, annotations={**sim.desired.annotations, RESTORE_ANNOTATION: snapshot})
+        await sim.until(lambda _: bool(stateful_pods(sim.kube, "w1")), 600)
+        if way == "is-off":
+            report = await sim.until(lambda r: any("db-0" in each.message and "were freed" not in each.message for each in r.problems), 600)
+            assert not report.ready
+        else:
+            await sim.until(lambda r: r.ready or not stateful_pods(sim.kube, "w1"), 600)
+            assert stateful_pods(sim.kube, "w1") == []
+
+    with_proofs(PAIR, scenario)
+
+
+TWO_MAY_BE_AWAY = with_bmcs(cluster("m1", "w1", "w2", rollout={"maxUnavailable": 2}), after=None)
+STRICT_ARP = {"kubeProxy": {"ipvs": {"strictARP": True}}}
+
+
+def with_strict_arp(sim):
+    return {name for name, pod in sim.kube.proxy_set.pods.items() if "strictARP: true" in pod.settings}
+
+
+@pytest.mark.parametrize("away", ["off", "maintenance"])
+def test_kube_proxy_follows_an_edit_and_its_revert_while_a_host_is_away(away):
+    async def scenario(sim):
+        if away == "off":
+            await ask(sim, "off:w1")
+        else:
+            set_aside(sim, "w1")
+        await sim.settled()
+        before = sim.desired.spec
+        await sim.apply(_with(before, kubeadm=STRICT_ARP))
+        assert with_strict_arp(sim) >= {"m1", "w2"}
+        await sim.apply(before)
+        assert with_strict_arp(sim) == set()
+        sim.model.power_on(sim.machine("w1"))
+        await sim.apply(TWO_MAY_BE_AWAY)
+        await without_a_trace(sim)
+        assert sim.kube.proxy_set.revision == 2, "the host's return restarts no other pod"
+
+    with_proofs(TWO_MAY_BE_AWAY, scenario)
+
+
+def test_an_upgrade_replaces_kube_proxy_while_a_host_is_off():
+    async def scenario(sim):
+        await ask(sim, "off:w1")
+        await sim.apply(specs.upgraded(TWO_MAY_BE_AWAY))
+        assert {name for name, pod in sim.kube.proxy_set.pods.items() if pod.revision} == {"m1", "w2"}
+
+    with_proofs(TWO_MAY_BE_AWAY, scenario)
+
+
+def test_a_kube_proxy_that_has_started_with_an_edit_is_restarted_after_its_revert():
+    async def scenario(sim):
+        sim.submit(_with(TWO_MAY_BE_AWAY, kubeadm=STRICT_ARP))
+        await sim.until(lambda _: "strictARP" in sim.kube.settings, 600)
+        sim.model.power_off(sim.machine("w1"))
+        sim.model.power_on(sim.machine("w1"))
+        await sim.until(lambda _: with_strict_arp(sim) == {"w1"}, 600)
+        await sim.apply(TWO_MAY_BE_AWAY)
+        assert with_strict_arp(sim) == set()
+
+    with_proofs(TWO_MAY_BE_AWAY, scenario)

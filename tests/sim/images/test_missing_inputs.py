@@ -5,7 +5,10 @@ import asyncio
 import pytest
 
 from sealcluster.api import AddOnState
+from sealcluster.core.paths import ADDRESS_FILES
 from sim.add_ons.common import SOON, having, mark, simulate_with, state_of, writes
+from sim.add_ons.test_registries import FILE
+from sim.network.test_control_plane_address import FIRST
 from sim.simulate import cluster, rows, simulate
 from sim.updates.common import images, versions
 from simulator import add_ons, logins, specs
@@ -150,6 +153,43 @@ def test_a_kubelet_is_started_while_a_file_of_the_hosts_is_missing():
         assert sim.work() == {"m1": ["fence", "start-units"]}
 
     simulate(cluster("m1", images=images(), configs=[config]), scenario)
+
+
+@pytest.mark.parametrize("is_restarted", [False, True])
+def test_all_that_reads_no_config_is_repaired_while_a_config_is_missing(is_restarted):
+    config = {"path": "etc/extra.yaml", "dataFrom": {"secretKeyRef": {"name": "extra", "key": "yaml"}}}
+
+    async def scenario(sim):
+        m1, w1 = sim.machine("m1"), sim.machine("w1")
+
+        def kept_up():
+            tree = m1.registry.served()
+            return {
+                "/etc/hosts": w1.hosts_text,
+                "load balancer": w1.files.names(MANIFESTS),
+                "registries": w1.files.text(FILE),
+                "VIP": m1.files.text(ADDRESS_FILES[0]),
+                "registry": set(tree.blobs) if tree else set(),
+                "config": [entry.content for path, entry in w1.files.entries.items() if path.endswith(config["path"])],
+            }
+
+        sim.management.set("Secret", "extra", {"yaml": "greeting: hello"})
+        await sim.settled()
+        before = kept_up()
+        sim.management.drop("Secret", "extra")
+        if is_restarted:
+            await restart(sim)
+        await sim.until(lambda report: report.blocked, SOON)
+        w1.reset_hosts()
+        w1.files.remove(MANIFESTS)
+        w1.files.remove(FILE)
+        m1.files.remove(ADDRESS_FILES[0])
+        m1.registry.trees.clear()
+        await asyncio.sleep(300)
+        assert kept_up() == before, sim.why()
+        assert sim.kube.nodes["w1"].ready
+
+    simulate(cluster("m1", "w1", configs=[config], registries=[{"name": "docker.io"}], endpoint={"address": FIRST}), scenario)
 
 
 def test_an_add_on_that_lacks_one_architecture_holds_no_join():

@@ -72,7 +72,7 @@ DESCRIBE = ("status/builder.py", "status/requests.py", "controller/events.py", "
 OWNERS = {
     "restore": ("phases/etcd_restore.py", "phases/steps/after_restore.py", "rules/etcd/restore", "rules/etcd/after_restore.py"),
     "rebuild": ("phases/init_control_plane.py", "cli/recovery.py"),
-    "maintenance": ("api/", "phases/maintenance.py", "rules/power/messages.py"),
+    "maintenance": ("api/", "phases/maintenance.py", "rules/power/messages.py", "rules/power/requests.py"),
     "outage": (
         "phases/power.py",
         "phases/steps/power_request.py",

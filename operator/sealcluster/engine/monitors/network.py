@@ -11,7 +11,7 @@ from sealcluster.core.activities import running_restore
 from sealcluster.core.facts import ClusterFacts, HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, NETWORK_CHANGING_JOBS
-from sealcluster.core.network_facts import KUBE_PROXY, Canary, NetworkObjects, NetworkQuery, Outcome, PodProbe, UnreadyPod
+from sealcluster.core.network_facts import COREDNS, KUBE_PROXY, Canary, NetworkObjects, NetworkQuery, Outcome, PodProbe, UnreadyPod
 from sealcluster.core.pod_network import Finding, NetworkEvidence, NetworkVerdict, Target, is_missing, judge
 from sealcluster.core.state import StateRecord
 from sealcluster.pki.leaf_certificates import service_address
@@ -210,9 +210,17 @@ class NetworkMonitor:
         entry = self._inputs.state.inventory.get(pod.node)
         if entry is None:
             return False
-        if pod.node in self._places:
+        if pod.node in self._places or self._is_dns_in_update(pod):
             return True
         return bool(pod.error) and not entry.drained and not entry.leaving
+
+    def _is_dns_in_update(self, pod: UnreadyPod) -> bool:
+        """Return True for a crashing pod of CoreDNS on a Ready host that is updated without a drain. It may be the only host."""
+        assert self._inputs is not None
+        entry, node = self._inputs.state.inventory.get(pod.node), self._inputs.cluster.nodes.get(pod.node)
+        if pod.daemon_set != COREDNS or entry is None or node is None:
+            return False
+        return bool(pod.error) and entry.drained_for_update and node.ready
 
     @property
     def _patience(self) -> float:
@@ -426,7 +434,7 @@ class NetworkMonitor:
             streak = self._pods.get((pod.daemon_set, pod.node))
             if streak is not None and pod.node in self._hosts and self._should_be_ready(pod):
                 unready_pods.append((pod, streak.lasting))
-        dns_pods = (pod for pod in self._objects.failing_dns_pods if pod.node in hosts)
+        dns_pods = (pod for pod in self._objects.failing_dns_pods if pod.node in hosts or self._is_dns_in_update(pod))
         evidence = NetworkEvidence(
             self._objects,
             inputs.built_in,

@@ -2,6 +2,7 @@
 
 from collections.abc import Collection
 from dataclasses import replace
+from functools import partial
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
@@ -11,6 +12,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
 from sealcluster.core.journal_steps import HOST_PODS_JOB
 from sealcluster.core.ops import Job, RefreshConfiguration, RestartHostPods
+from sealcluster.core.power import held_up
 from sealcluster.core.state import Pending, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
@@ -20,6 +22,8 @@ from sealcluster.rules.etcd.after_restore import Refresh, former_nodes, host_pod
 from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, node_inputs
 from sealcluster.rules.kubernetes_versions import kubeadm_parts
 from sealcluster.rules.missing_nodes import with_rejoins_allowed
+from sealcluster.rules.power.outages import hosts_left_off, with_pods_back
+from sealcluster.rules.rollout.kube_proxy import with_proxy_change_begun
 
 REFRESH_JOB = "etcd-restore-refresh"
 
@@ -50,6 +54,9 @@ async def refresh_configuration(context: Context, view: ClusterView, refresh: Re
         parts=image_parts,
         files=api_server_files(view) if config else (),
     )
+    begun = partial(with_proxy_change_begun, view, replaces_pods=True)
+    if op.addons and begun(view.state) != view.state:
+        await context.executor.update_state(begun)
     await context.executor.run(host.name, Job(REFRESH_JOB, identity, op, timeout=300), reason=Reason.RESTORE_FAILED)
     await record_done(context, view, refresh.parts)
 
@@ -81,7 +88,16 @@ async def delete_former_nodes(context: Context, view: ClusterView) -> None:
         await context.executor.workload.delete_node(node.name, node.uid)
     if with_rejoins_allowed(view, view.state) != view.state:
         await context.executor.update_state(lambda state: with_rejoins_allowed(view, state))
+    await _free_hosts_again(context, view)
     await record_done(context, view, {Pending.NODES})
+
+
+async def _free_hosts_again(context: Context, view: ClusterView) -> None:
+    """Hand the hosts that are off to the phase `power` again, if the snapshot has pods on them that Kubernetes would never replace."""
+    workload = context.executor.workload
+    names = [name for name in hosts_left_off(view.state) if held_up(name, await workload.pods_on(name), ()).pods]
+    if names:
+        await context.executor.update_state(lambda state: with_pods_back(state, names, context.clock.now()))
 
 
 async def restart_host_pods(context: Context, view: ClusterView, host: HostView) -> None:

@@ -140,7 +140,8 @@ def power_warnings(view: ClusterView) -> Iterator[str]:
     for host in view.hosts.values():
         if host.outage is not None and host.outage.cause != Cause.IS_OFF:
             yield _outage_warning(view, host, host.outage)
-        elif host.set_aside and host.silent and (held := view.cluster.held_up.get(host.name, HeldUp())).pods:
+        is_switching = host.outage is not None and host.outage.step in (Step.SWITCH_OFF, Step.FREE)
+        if host.set_aside and host.silent and not is_switching and (held := view.cluster.held_up.get(host.name, HeldUp())).pods:
             yield f"{host.name} is dead in its maintenance; {_held_text(held)}; {_how_to_free(view, host)}"
     yield from unusable_bmcs(view).values()
     if view.spec.host_repair is None or all(host.bmc is None for host in view.spec.hosts):

@@ -2,8 +2,11 @@
 
 The record of an outage has that wish (`cause`), the conditions under which it was accepted (`request`, `boot_id`, `drains`, `urgent`),
 and what was seen so far (`step`). A cut needs all conditions to hold again at each order. Powering on needs none of them.
+A maintenance that begins later stops the orders of both kinds.
 """
 
+from collections.abc import Collection
+from dataclasses import replace
 from typing import NamedTuple
 
 from sealcluster.api import POWER_ANNOTATION
@@ -15,7 +18,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import ActionType, Stops, action_key
 from sealcluster.core.ports.power import Power, System
 from sealcluster.core.ports.workload import OFF_FOR_NOW, OUT_OF_SERVICE
-from sealcluster.core.state import Cause, Outage, Step
+from sealcluster.core.state import Cause, Outage, StateRecord, Step
 from sealcluster.core.unknown import UNKNOWN, Answer, Unknown
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -24,7 +27,13 @@ from sealcluster.rules.disruption import cordoned, is_drained, reason_not_to_dis
 from sealcluster.rules.names import POWER, REACHABLE_API_SERVER
 from sealcluster.rules.power.proof import proven_system, reason_not_to_switch
 from sealcluster.rules.power.repair import has_absent_bmc, is_dead, is_overdue, is_own_host, still_needs_repair
-from sealcluster.rules.power.requests import is_still_urgent, may_cycle_despite_hold, needs_drain, reason_to_stay_reachable
+from sealcluster.rules.power.requests import (
+    is_held_by_maintenance,
+    is_still_urgent,
+    may_cycle_despite_hold,
+    needs_drain,
+    reason_to_stay_reachable,
+)
 from sealcluster.rules.requests import requested
 
 POWER_CONTROL = permits.UPKEEP.also_during(*permits.WITHOUT_ETCD, Activity.DELETION, Activity.REMOVAL, *permits.OUT_OF_SERVICE)
@@ -38,6 +47,7 @@ CALL_OFF = ActionType("call-off", "leave it powered on", Stops.NOTHING)
 FREE = ActionType("free", "free its pods and volumes", Stops.PODS)
 SKIP_FREE = ActionType("skip-free", "give up freeing its pods", Stops.NOTHING, permit=POWERING_ON)
 SWITCH_ON = ActionType("switch-on", "power on", Stops.NOTHING, permit=POWERING_ON)
+LEAVE_OFF = ActionType("leave-off", "leave it powered off", Stops.NOTHING, permit=POWERING_ON)
 TAKE_BACK = ActionType("take-back", "return it to service", Stops.NOTHING, permit=POWERING_ON)
 FORGET = ActionType("forget", "record the end of its outage", Stops.NOTHING, permit=POWERING_ON)
 
@@ -90,7 +100,9 @@ def next_step(view: ClusterView, host: HostView, outage: Outage, bmc: Reading | 
     if outage.step == Step.FREE:
         return _towards_free(view, host, outage)
     if outage.step == Step.SWITCH_ON:
-        return _towards_on(host, bmc)
+        return _towards_on(host, outage, bmc)
+    if outage.step == Step.OFF:
+        return _after_maintenance(host, outage)
     return awaits_host if outage.step == Step.BOOT and not is_overdue(view, outage) else None
 
 
@@ -143,7 +155,15 @@ def _towards_free(view: ClusterView, host: HostView, outage: Outage) -> NextStep
     return NextStep(FREE, wait=None if view.cluster.reachable else REACHABLE_API_SERVER)
 
 
-def _towards_on(host: HostView, bmc: Reading | Unknown) -> NextStep:
+def _after_maintenance(host: HostView, outage: Outage) -> NextStep | None:
+    """Return the step that resumes an outage whose host was left off only for its maintenance; None if the host stays off."""
+    stays_off = step_after_freeing(outage) is Step.OFF or host.spec is None or is_held_by_maintenance(host, outage)
+    return None if stays_off else NextStep(SWITCH_ON, "its maintenance has ended", then=Step.SWITCH_ON)
+
+
+def _towards_on(host: HostView, outage: Outage, bmc: Reading | Unknown) -> NextStep:
+    if is_held_by_maintenance(host, outage):
+        return NextStep(LEAVE_OFF, "it is in maintenance", then=Step.OFF)
     if bmc is UNKNOWN:
         return NextStep(SWITCH_ON)
     if bmc.system.power == Power.ON:
@@ -162,6 +182,8 @@ def _reason_to_call_off(view: ClusterView, host: HostView, outage: Outage) -> st
         return "" if still_needs_repair(view, host) else "it no longer needs a repair, or may not have one"
     if outage.cause == Cause.ON:
         return "somebody has asked to power it on"
+    if is_held_by_maintenance(host, outage):
+        return "it was put into maintenance after the request"
     asked = view.annotations.get(POWER_ANNOTATION)
     if asked is None or (asked != outage.request and not view.by_operator):
         return "the request was withdrawn" if view.by_operator else "the command that asked for it has ended"
@@ -233,4 +255,24 @@ def needs_taint_removed(view: ClusterView, host: HostView) -> bool:
 def is_coming_on(view: ClusterView, host: HostView) -> bool:
     """Return True if the host is being powered on, and still has time to answer."""
     outage = host.outage
-    return outage is not None and step_after_freeing(outage) is Step.SWITCH_ON and not is_overdue(view, outage)
+    if outage is None or is_held_by_maintenance(host, outage):
+        return False
+    is_left_off = outage.step == Step.OFF and host.spec is None
+    return step_after_freeing(outage) is Step.SWITCH_ON and not is_left_off and not is_overdue(view, outage)
+
+
+def hosts_left_off(state: StateRecord) -> list[str]:
+    """Return the hosts that are off, and whose pods nothing is about to free."""
+    return [name for name, outage in state.outages.items() if outage.step in (Step.OFF, Step.SWITCH_ON)]
+
+
+def with_pods_back(state: StateRecord, names: Collection[str], now: float) -> StateRecord:
+    """Return the record in which these hosts are freed again, because a restore of etcd has put pods back on them.
+
+    That needs a BMC which confirms that the host is still off. A person's word may be old by now, so the status asks for it again.
+    """
+    for name in hosts_left_off(state):
+        if name in names:
+            outage = replace(state.outages[name], freed=False)
+            state = state.with_outage(name, outage if outage.cause == Cause.IS_OFF else outage.at(Step.FREE, now))
+    return state

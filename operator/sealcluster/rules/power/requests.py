@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from sealcluster.api import POWER_ANNOTATION
+from sealcluster.api import POWER_ANNOTATION, SealClusterSpec
 from sealcluster.api.ssh import jump_hosts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.power import PowerRequest
@@ -125,6 +125,7 @@ def outage_for(view: ClusterView, host: HostView, verb: Cause, value: str) -> Ou
     """Return the record with which an accepted request begins. `value` is that of its annotation."""
     before = host.outage or Outage(verb, Step.SWITCH_OFF)
     outage = replace(before, cause=verb, request=value, began=view.now, urgent=is_urgent(view, host, verb))
+    outage = replace(outage, asked_in_maintenance=host.spec is not None and bool(host.spec.maintenance))
     if verb is Cause.IS_OFF:
         return Outage(verb, Step.FREE, request=value, began=view.now, time=view.now, drains=before.drains)
     if verb is Cause.ON:
@@ -144,6 +145,20 @@ def _switching_on(view: ClusterView, host: HostView, outage: Outage) -> Outage:
         return replace(outage, note=f"the power of {host.name} is left as it is").at(Step.ENDED, view.now)
     boot_id = outage.boot_id if outage.may_be_off else ""  # a host that was never cut may return with the same boot
     return replace(outage, boot_id=boot_id).at(Step.SWITCH_ON, view.now)
+
+
+def is_held_by_maintenance(host: HostView, outage: Outage) -> bool:
+    """Return True if the spec has put the host into maintenance since the outage began. Somebody may have opened the machine."""
+    return host.spec is not None and bool(host.spec.maintenance) and not outage.asked_in_maintenance
+
+
+def with_maintenances_ended(state: StateRecord, spec: SealClusterSpec) -> StateRecord:
+    """Return the record in which no request from a maintenance that has ended counts for the next one."""
+    for host in spec.hosts if state.outages else ():
+        outage = state.outages.get(str(host.name))
+        if outage is not None and outage.asked_in_maintenance and not host.maintenance:
+            state = state.with_outage(str(host.name), replace(outage, asked_in_maintenance=False))
+    return state
 
 
 def with_cut_called_off(state: StateRecord, name: str, why: str, now: float) -> StateRecord:

@@ -7,10 +7,16 @@ from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.init_control_plane import rootfs_digests
 from sealcluster.rules.kubernetes_versions import reached_version
+from sealcluster.rules.rollout.kube_proxy import with_proxy_recorded
 from sealcluster.rules.rollout.progress import update_begun, waits_for_update
 
 
 def with_updates_recorded(view: ClusterView, state: StateRecord) -> StateRecord:
+    """Return the record with what the hosts and kube-proxy run."""
+    return with_proxy_recorded(view, _with_hosts_recorded(view, state))
+
+
+def _with_hosts_recorded(view: ClusterView, state: StateRecord) -> StateRecord:
     """Return the record with what the hosts are known to run.
 
     A host that does not answer may still run anything, so nothing is recorded meanwhile. If only workers in
