@@ -97,6 +97,8 @@ class NetworkVerdict:
     """Which kubelets the API servers do not reach. Pods work all the same, so it is none of the `faults`, which stop a rollout."""
     canary_obstacle: str = ""
     """Why it is not known whether changes of Services arrive."""
+    with_failing_dns: tuple[str, ...] = ()
+    """The hosts on which a pod of cluster DNS crashes or cannot start."""
 
     @property
     def fault(self) -> str:
@@ -134,6 +136,7 @@ def judge(evidence: NetworkEvidence, *, established: bool) -> NetworkVerdict:
         lacks_proxy=_lacks_proxy(evidence),
         kubelet_fault=_kubelet_fault(evidence.kubelet_faults),
         canary_obstacle=evidence.objects.canary_obstacle,
+        with_failing_dns=tuple(pod.node for pod in evidence.failing_dns_pods),
     )
 
 

@@ -75,7 +75,8 @@ def symptoms(facts: HostFacts) -> Iterator[Symptom]:
         elif pod in facts.silent_containers:
             yield _of_test(facts, pod)
     yield from (_of_test(facts, name) for name in facts.silent_containers if name not in STATIC_PODS)
-    may_have_another_cause = facts.silent_containers or facts.pending_tests  # such as a load balancer that hangs, or a slow host
+    pending_containers = set(facts.pending_tests) - {DISK_TEST, RUNTIME, KUBELET, POD_TEST, POD_NETWORK_TEST}
+    may_have_another_cause = facts.silent_containers or pending_containers  # such as a load balancer that hangs
     if facts.misses_service_changes and not may_have_another_cause:
         yield Symptom(Part.PROXY, KUBE_PROXY, "kube-proxy does not follow changes of Services", _read_container_log(KUBE_PROXY))
     if facts.pod_network_failure and POD_NETWORK_TEST not in facts.pending_tests:
@@ -83,6 +84,14 @@ def symptoms(facts: HostFacts) -> Iterator[Symptom]:
     for test in facts.pending_tests:
         feared = _of_test(facts, test)
         yield Symptom(Part.UNANSWERED, test, f"{feared.text} (the host may only be slow)", feared.remedy)
+
+
+def starts_no_pod(facts: HostFacts | None) -> bool:
+    """Return True if the host's last test pod has failed, however recently."""
+    if facts is None:
+        return False
+    results = {POD_TEST: facts.pod_failure, POD_NETWORK_TEST: facts.pod_network_failure}
+    return any(words and test not in facts.pending_tests for test, words in results.items())
 
 
 def _of_machine(facts: HostFacts) -> Iterator[Symptom]:

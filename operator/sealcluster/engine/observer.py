@@ -19,12 +19,12 @@ from sealcluster.core.network_facts import misses_service_changes
 from sealcluster.core.plan import CONNECT, Failure, Problem
 from sealcluster.core.ports import FactsQuery, Fence, HostPort, HostTarget
 from sealcluster.core.state import UNKNOWN_MACHINE
-from sealcluster.core.symptoms import RUNTIME, Part
+from sealcluster.core.symptoms import RUNTIME, Part, starts_no_pod
 from sealcluster.core.unknown import UNKNOWN
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
 from sealcluster.engine.backoff import delay
 from sealcluster.engine.connections import remedy_for_swap, ssh_secrets, target
-from sealcluster.engine.facts_query import facts_query
+from sealcluster.engine.facts_query import POD_TEST, facts_query
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.monitors.canary import CanaryMonitor
 from sealcluster.engine.monitors.cluster import ClusterProbes
@@ -306,10 +306,17 @@ class Observer(Knowledge):
     ) -> None:
         """Make these facts the host's latest, and update what follows from them."""
         is_first_test = has_pod_test and observation.pod_tested_at == float("-inf")
+        if starts_no_pod(facts) and not starts_no_pod(observation.facts):
+            self._make_pod_tests_due(now)
         self._record_facts(observation, observation.with_pod_test(facts, now, is_tested=has_pod_test), reach, now)
         self._track_health(name, observation, now, is_first_test=is_first_test)
         check_host_certificates(self, name, observation)
         await self._catch_up(name, facts, observation.host_key)
+
+    def _make_pod_tests_due(self, now: float) -> None:
+        """Let each host start a test pod soon. A common cause must show before a repair moves pods to the hosts that share it."""
+        for observation in self.observations.values():
+            observation.pod_tested_at = min(observation.pod_tested_at, now - POD_TEST)
 
     def _note_keys(self, observation: Observation, reach: HostTarget, connection: HostPort, *, claimed: bool) -> None:
         """Note the keys that the host and its jump hosts have shown, even if the login has failed."""

@@ -66,7 +66,7 @@ class RepairHosts(Phase):
         hosts = [host for host in view.hosts.values() if _needs_attention(view, host) and not host.foreign]
         causes = {each.host: each.symptom for each in diagnoses(view) if each.host} if hosts else {}
         steps = {host.name: self._step(view, host, causes) for host in hosts}
-        halts = [halt for host in hosts if (halt := _halt(view, host, steps[host.name], list(causes)))]
+        halts = [halt for host in hosts if (halt := _halt(view, host, steps[host.name], _sick(causes)))]
         yield from halts
         first = halts[0] if halts else None
         for host in hosts:
@@ -82,7 +82,7 @@ class RepairHosts(Phase):
     def _step(self, view: ClusterView, host: HostView, causes: Mapping[str, Symptom]) -> Action | Problem | None:
         if host.treatment.boot_id:
             return treatment.after_order(view, host)
-        if host.name in causes and (step := treatment.next_step(view, host, causes[host.name], list(causes))):
+        if host.name in causes and (step := treatment.next_step(view, host, causes[host.name], _sick(causes))):
             return _authorised(view, host, step)
         if view.state.is_treated(host.name):
             return None if host.treatment.running else self._end(view, host)
@@ -131,6 +131,11 @@ class RepairHosts(Phase):
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
         """Return the action's host, or the one that a request names, which is tested at once."""
         return (action.host,) if action.host else tuple(name for name, host in view().hosts.items() if host.treatment.asked)
+
+
+def _sick(causes: Mapping[str, Symptom]) -> list[str]:
+    """Return the hosts that have failed a test. One that may only be slow has not."""
+    return [name for name, cause in causes.items() if cause.part is not Part.UNANSWERED]
 
 
 def _needs_attention(view: ClusterView, host: HostView) -> bool:

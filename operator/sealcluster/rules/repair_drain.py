@@ -7,8 +7,9 @@ from sealcluster.core.facts import NodeFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.objects import Object, field_at
 from sealcluster.core.paths import OPERATOR_NAMESPACE
+from sealcluster.core.symptoms import starts_no_pod
 from sealcluster.core.view import ClusterView
-from sealcluster.core.volumes import NodeIndex, local_volumes, pods_by_claim
+from sealcluster.core.volumes import NodeIndex, bound_claim, local_volumes, pods_by_claim
 
 _IMAGE = re.compile(r"[A-Za-z0-9][-A-Za-z0-9_./:@]*")
 """Any user of the cluster writes these names, and root pulls them."""
@@ -18,7 +19,8 @@ def other_nodes(view: ClusterView, host: HostView) -> list[NodeFacts]:
     """Return the Nodes on which a new pod could start now."""
     if view.cluster.pod_refusal or view.cluster.stale_leases:
         return []
-    working = (view.node(each) for each in view.desired if each.name != host.name and not each.symptoms and not each.activities)
+    idle = (each for each in view.desired if each.name != host.name and not each.activities)
+    working = (view.node(each) for each in idle if not each.symptoms and not starts_no_pod(each.facts))
     return [node for node in working if node is not None and node.ready and not node.unschedulable]
 
 
@@ -26,10 +28,12 @@ def reasons_to_stay(view: ClusterView, host: HostView, pods: Sequence[Object], v
     """Return, by UID, why pods cannot move. `volumes` are the cluster's PersistentVolumes."""
     labels = {name: node.labels for name, node in view.cluster.nodes.items()}
     index, nodes = NodeIndex(labels), other_nodes(view, host)
-    hosts_by_claim = {volume.claim: volume.hosts for volume in local_volumes(volumes, labels)}
+    # Without a node affinity, the pod of a hostPath volume would start elsewhere with an empty directory.
+    of_this_host = {bound_claim(volume): (host.name,) for volume in volumes if "hostPath" in volume["spec"]}
+    hosts_by_claim = of_this_host | {volume.claim: volume.hosts for volume in local_volumes(volumes, labels)}
     found = {}
     for pod in pods:
-        why = _loss_by_eviction(view, pod)
+        why = _loss_by_eviction(view, pod) or _loss_of_dns(view, host, pod)
         if not why and not _places(pod, nodes, index, hosts_by_claim):
             why = "can start on no other host"
         if why:
@@ -60,6 +64,8 @@ def _loss_by_eviction(view: ClusterView, pod: Object) -> str:
         return "has no controller that would recreate it"
     if any(each.get("imagePullPolicy") == "Never" or not _IMAGE.fullmatch(each["image"]) for each in _containers(pod)):
         return "has an image that no other host would pull"
+    if _writes_to_host(pod):
+        return "would leave the data of its hostPath volume behind"
     return "would lose its emptyDir volume" if protects_empty_dir(view, pod) else ""
 
 
@@ -68,6 +74,21 @@ def protects_empty_dir(view: ClusterView, pod: Object) -> bool:
     has_empty_dir = any("emptyDir" in volume for volume in pod["spec"].get("volumes") or ())
     has_data = has_empty_dir and pod["metadata"]["namespace"] != OPERATOR_NAMESPACE  # the operator's are caches
     return has_data and not view.spec.rollout.drain.delete_empty_dir_data
+
+
+def _writes_to_host(pod: Object) -> bool:
+    """Return True if the pod may keep data in a directory or a file of its host."""
+    of_host = (volume for volume in pod["spec"].get("volumes") or () if "hostPath" in volume)
+    names = {volume["name"] for volume in of_host if volume["hostPath"].get("type") not in ("Socket", "CharDevice")}
+    mounts = (mount for container in _containers(pod) for mount in container.get("volumeMounts") or ())
+    return any(mount["name"] in names and not mount.get("readOnly") for mount in mounts)
+
+
+def _loss_of_dns(view: ClusterView, host: HostView, pod: Object) -> str:
+    """Return why a pod of cluster DNS stays. One that runs keeps its last good Corefile, and a new one does not."""
+    is_dns = field_at(pod, "metadata", "labels", "k8s-app") == "kube-dns"
+    others = [name for name in view.network.with_failing_dns if name != host.name]
+    return f"might not start again, like the one on {others[0]}" if is_dns and others else ""
 
 
 def _places(pod: Object, nodes: Sequence[NodeFacts], index: NodeIndex, hosts_by_claim: Mapping[str, Sequence[str]]) -> set[str]:

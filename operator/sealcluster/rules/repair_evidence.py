@@ -37,7 +37,7 @@ _SIGNS = (
     (Part.POD, "", Blamed.KERNEL, _STUCK),
     (Part.POD_NETWORK, "", Blamed.KERNEL, _STUCK),
     (Part.POD_NETWORK, "", Blamed.KERNEL, r"already has an IP address different from|already exists but is not a bridge|exchange full"),
-    (Part.POD, RUNTIME, Blamed.KERNEL, r"mkdir /sys/fs/cgroup\S*: no space left on device"),
+    (Part.POD, RUNTIME, Blamed.KERNEL, r"mkdir /sys/fs/cgroup\S*: (no space left on device|cannot allocate memory)"),
     (Part.POD, RUNTIME, Blamed.IMAGES, r"failed to stat parent: .*no such file|parent snapshot \S+ does not exist"),
     (Part.UNIT, RUNTIME, Blamed.DATABASE, r"invalid (database|page type|freelist page)|panic: freepages|Page expected to be"),
     # A checkpoint of another policy is intact: somebody has changed the kubelet's settings.

@@ -69,10 +69,15 @@ def halt_warnings(view: ClusterView) -> Iterator[str]:
     stopped, treatments = "automatic reboots and rebuilds are stopped", view.state.treatments.items()
     futile = [name for name, each in treatments if _is_recent(view, each.futile_at)]
     waiting = [name for name, each in treatments if each.halt not in ("", Halt.UNPROVEN)]
+    waiting += [name for name, each in treatments if each.halt == Halt.UNPROVEN and _has_not_returned(view.hosts[name])]
     if futile:
         yield f"{stopped} for 24 hours, because {futile[0]} {_WHY[Halt.FUTILE]}; to end that sooner: {repair_command(view, futile[0])}"
     elif waiting:
         yield f"{stopped} until {waiting[0]}, which needs a person, passes its tests, is in maintenance or is removed"
+
+
+def _has_not_returned(host: HostView) -> bool:
+    return host.error is not None and not host.treatment.boot_id
 
 
 def _is_recent(view: ClusterView, time: float) -> bool:

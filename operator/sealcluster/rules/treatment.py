@@ -17,6 +17,7 @@ from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, Problem, Stops
 from sealcluster.core.symptoms import ONLY_RESTARTED, REPAIRABLE, RUNTIME, Part, Symptom
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Kind
 from sealcluster.rules import waits
 from sealcluster.rules.commands import repair_command
 from sealcluster.rules.diagnosis import own_symptoms
@@ -102,7 +103,8 @@ def next_step(view: ClusterView, host: HostView, cause: Symptom, sick: list[str]
     assert host.facts is not None
     if cause.part in (Part.MOUNT, Part.DISK, Part.RESOLVER):  # a bad disk may not survive a reboot
         return _needs_person(host, cause, "SealCluster does not repair that")
-    if cause.part is Part.UNANSWERED:
+    may_only_lag = cause.part is Part.PROXY and not host.facts.silent_containers and _may_be_slow(host)
+    if cause.part is Part.UNANSWERED or may_only_lag:
         return _waiting(host, cause, f"the answer to a test of {host.name}")
     symptom = next(iter(repairable(view, host)), None)
     # Drift repair starts a unit that somebody has stopped. A restarted kubelet would register a deleted Node again.
@@ -171,7 +173,7 @@ def _earned_step(view: ClusterView, host: HostView, symptom: Symptom, sick: list
     step = REBOOT if blamed in (None, Blamed.KERNEL) else REBUILD
     if refusal := _refusal(view, host, symptom, step):
         return refusal
-    failing = [each.name for each in view.desired if each.name in sick or _is_out(view, each)]
+    failing = [each.name for each in view.desired if each.name in sick or _is_out(view, each) or _may_be_slow(each)]
     if _risks_runtime(host, symptom):
         why = "containerd is not restarted, because its settings or its binary may have changed since its start"
     elif not is_automatic(view):
@@ -198,6 +200,14 @@ def is_drained(view: ClusterView, host: HostView) -> bool:
     return _age(view, host, DRAIN.name) < min(DRAIN_LASTS, _age(view, host, BOOTED.name))
 
 
+def goes_on_by_itself(view: ClusterView, action: Action) -> bool:
+    """Return True if the action only waits for time, in a repair that was asked for or has begun to interrupt its host."""
+    if action.phase != PHASE or action.awaited is None or action.awaited.kind is not Kind.TIME:
+        return False
+    host = view.hosts[action.host]
+    return is_asked(view, host) or _is_interrupted(view, host)
+
+
 def runs_interruption(view: ClusterView, host: HostView) -> bool:
     """Return True while an action drains the host, or orders its reboot or rebuild."""
     running = view.running.get(host.name)
@@ -205,7 +215,8 @@ def runs_interruption(view: ClusterView, host: HostView) -> bool:
 
 
 def _is_interrupted(view: ClusterView, host: HostView) -> bool:
-    return bool(host.treatment.boot_id) or host.treatment.cordoned or runs_interruption(view, host)
+    is_cordoned = host.treatment.cordoned and view.cluster.reachable  # no cordon ends without the API, which may need the next repair
+    return bool(host.treatment.boot_id) or is_cordoned or runs_interruption(view, host)
 
 
 def _refusal(view: ClusterView, host: HostView, symptom: Symptom, step: ActionType) -> Problem | None:
@@ -244,6 +255,11 @@ def _obstacle(view: ClusterView, host: HostView, *, needs_images: bool) -> str:
     if needs_images and not reaches_a_registry(view, host):
         return "no registry could give it its images again"
     return ""
+
+
+def _may_be_slow(host: HostView) -> bool:
+    """Return True for a host in service with a test that has had no answer for a while."""
+    return not host.set_aside and any(symptom.part is Part.UNANSWERED for symptom in host.symptoms)
 
 
 def _is_out(view: ClusterView, host: HostView) -> bool:

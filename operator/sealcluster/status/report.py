@@ -32,6 +32,7 @@ from sealcluster.rules.etcd.data_loss import data_loss_problems
 from sealcluster.rules.etcd.health import NOSPACE, alarms, member_differences, space_warning
 from sealcluster.rules.names import PULL_IMAGES
 from sealcluster.rules.power.messages import explained_error
+from sealcluster.rules.treatment import goes_on_by_itself
 from sealcluster.status.add_ons import add_on_statuses, network_add_on_starts
 from sealcluster.status.causes import after_cause, explained_timeout, explained_wait, with_causes
 from sealcluster.status.conditions import HEALTH, Assessment, Cause, first_failing, summarize
@@ -326,7 +327,7 @@ def _next_action(view: ClusterView, plans: Mapping[str, PhasePlan], stuck: Abstr
     """The first planned action, unless all of them wait for hosts that need a person."""
     waiting = [a for p in plans.values() for a in p.actions if a.host not in stuck and a.key not in view.failures]
     if stuck and all(_stands_still(action, stuck) for action in waiting):
-        return None
+        return next((action for action in waiting if goes_on_by_itself(view, action)), None)
     return next(iter(waiting), None)
 
 

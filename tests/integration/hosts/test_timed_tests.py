@@ -85,7 +85,7 @@ def test_a_slow_sandbox_is_started_once_passes_late_and_is_removed(host):
     assert calls.read_text().split() == ["start", "remove"] * 2
 
 
-@pytest.mark.parametrize(("setting", "patience"), [("0s", 240), pytest.param("1m5s", 130, marks=pytest.mark.thorough)])
+@pytest.mark.parametrize(("setting", "patience"), [("0s", 240), pytest.param('"1m5s"', 130, marks=pytest.mark.thorough)])
 def test_a_hung_plugin_fails_when_the_kubelet_gives_up_and_is_named_with_the_holder_of_its_lock(host, setting, patience):
     (host.root / "proc/net").unlink()  # no kubelet of this machine is asked
     host.write("var/lib/kubelet/config.yaml", f"runtimeRequestTimeout: {setting}\n")

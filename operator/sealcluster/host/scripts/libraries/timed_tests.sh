@@ -15,7 +15,7 @@ printf "%s %s %s\n%s\n" "$code" "$began" "$ended" "$said" >"$0.result"'
 read_request_timeout() {
 	request_timeout=0 duration=''
 	[ ! -r "$R/var/lib/kubelet/config.yaml" ] || while read -r key value; do
-		[ "$key" != runtimeRequestTimeout: ] || duration=$value
+		[ "$key" != runtimeRequestTimeout: ] || duration=${value#[\"\']}
 	done <"$R/var/lib/kubelet/config.yaml"
 	for scale in h3600 m60 s1; do
 		letter=${scale%%[0-9]*}
