@@ -215,8 +215,11 @@ def runs_interruption(view: ClusterView, host: HostView) -> bool:
 
 
 def _is_interrupted(view: ClusterView, host: HostView) -> bool:
-    is_cordoned = host.treatment.cordoned and view.cluster.reachable  # no cordon ends without the API, which may need the next repair
-    return bool(host.treatment.boot_id) or is_cordoned or runs_interruption(view, host)
+    """Return True while the host's interruption holds back others. A lost API waits neither for a cordon, which needs it, nor for a worker."""
+    is_stopped = bool(host.treatment.boot_id) or runs_interruption(view, host)
+    if not view.cluster.reachable:
+        return is_stopped and host.was_control_plane
+    return is_stopped or host.treatment.cordoned
 
 
 def _refusal(view: ClusterView, host: HostView, symptom: Symptom, step: ActionType) -> Problem | None:

@@ -59,6 +59,22 @@ def test_a_cordon_that_needs_the_api_does_not_hold_back_the_repair_of_the_api(ha
     simulate(SPEC, scenario, prepare=with_canary)
 
 
+def test_a_worker_that_does_not_boot_does_not_hold_back_the_repair_of_the_api():
+    async def scenario(sim):
+        sicken(sim, "wrong-bridge", "w1")
+        await job_runs(sim, "w1", "repair-reboot")
+        await asyncio.sleep(1)
+        sim.model.power_off(sim.machine("w1"))
+        sicken(sim, "damaged-database", "m1")
+        sim.model.reboot(sim.machine("m1"))
+        await asyncio.sleep(200)
+        annotate(sim, {REPAIR_ANNOTATION: "m1"})
+        await sim.until(lambda report: report.view.cluster.reachable, 600)
+        assert not sim.machine("m1").units.cures
+
+    simulate(SPEC, scenario, prepare=with_canary)
+
+
 @pytest.mark.parametrize("name", ["wrong-bridge", "damaged-checkpoint"])
 def test_a_command_finishes_its_repair_although_another_host_needs_a_person(name):
     async def scenario(sim):
