@@ -145,7 +145,10 @@ def _kubelet_fault(faults: Sequence[str]) -> str:
     if not faults:
         return ""
     more = f" (and {len(faults) - 1} more)" if len(faults) > 1 else ""
-    return f"{faults[0]}{more}, so `kubectl logs` and `exec` fail: check the firewall for 10250/tcp, and the kubelet's log"
+    remedy = "check the firewall for 10250/tcp, and the kubelet's log"
+    if "tls: internal error" in faults[0]:  # the answer of a kubelet without a serving certificate
+        remedy = "find its pending CSR with `kubectl get csr`, and run `kubectl certificate approve`"
+    return f"{faults[0]}{more}, so `kubectl logs` and `exec` fail: {remedy}"
 
 
 def _never_answers(evidence: NetworkEvidence, target: Target) -> bool:
