@@ -242,7 +242,7 @@ def test_a_control_plane_host_is_replaced_after_the_conversion_and_not_with_it()
         (problem,) = (await sim.until(lambda r: r.blocked)).problems
         assert "put m2 back into spec.hosts" in problem.remedy
         sim.submit(with_names(adopted("m1", "m2", "m3", images=BUILT_IN)))
-        # This cluster came with serverTLSBootstrap, so its owner approves the CSRs.
+        sim.kube.serving_bootstrap = True  # in a cluster that came with it, its owner approves the CSRs
         await sim.until(lambda r: "kubectl certificate approve" in r.view.network.kubelet_fault)
         sim.kube.serving["m3"] = sim.kube.nodes["m3"].addresses
         await sim.settled()

@@ -29,6 +29,7 @@ def disown(model: Model, cluster_id: str, network: dict[str, str]) -> None:
     assert kube is not None
     stored = {"apiVersion": "kubeadm.k8s.io/v1beta4", "kind": "ClusterConfiguration", "networking": network}
     kube.cluster_configuration = yaml.safe_dump(stored)
+    kube.serving_bootstrap = False
     model.ledger.ca_certificates.clear()
     machines = [model.machine(node.machine) for node in kube.nodes.values()]
     first = next(machine for machine in machines if machine.files.exists(f"{MANIFESTS}/etcd.yaml"))
