@@ -61,6 +61,7 @@ nav:
   - Node auto-repair: sick-hosts.md
   - Node fencing: dead-hosts.md
   - Certificates and CAs: certificates.md
+  - Your own CA: custom-ca.md
   - Hardening: security.md
   - Snapshots and backups: backups.md
   - Disaster recovery: disaster-recovery.md

@@ -1465,9 +1465,9 @@ spec:
                         than zero'
                   caValidity:
                     default: 100y
-                    description: 'Lifetime of the cluster''s CAs. Numbers with units, such as 1h30m: y (365 days), w, d, h,
-                      m (minutes) or s. Cannot be changed once the first host is being set up: the CAs were created with it.
-                      Default: 100y.'
+                    description: 'Lifetime of the CAs that SealCluster creates. Numbers with units, such as 1h30m: y (365
+                      days), w, d, h, m (minutes) or s. Cannot be changed once the first host is being set up: the CAs were
+                      created with it. Default: 100y.'
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
@@ -1485,6 +1485,51 @@ spec:
                         message: must be an IPv4 address or a DNS name, such as api.example.com or *.example.com
                     maxItems: 64
                     type: array
+                  caSecretRef:
+                    description: 'Secret with your own CA for Kubernetes: its certificate and issuers in tls.crt, and its
+                      key in tls.key. It takes effect when the cluster is created, and when its CAs are rotated. Default:
+                      SealCluster creates the CA.'
+                    properties:
+                      name:
+                        description: Name of the Secret, in the namespace of the SealCluster.
+                        maxLength: 253
+                        type: string
+                        x-kubernetes-validations:
+                        - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                          message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                            or digit
+                    required:
+                    - name
+                    type: object
+                  etcdSecretRef:
+                    description: Secret with your own CA for etcd, in the form of caSecretRef. It must be a separate CA.
+                    properties:
+                      name:
+                        description: Name of the Secret, in the namespace of the SealCluster.
+                        maxLength: 253
+                        type: string
+                        x-kubernetes-validations:
+                        - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                          message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                            or digit
+                    required:
+                    - name
+                    type: object
+                  proxySecretRef:
+                    description: Secret with your own CA for the front proxy, in the form of caSecretRef. It must be a separate
+                      CA.
+                    properties:
+                      name:
+                        description: Name of the Secret, in the namespace of the SealCluster.
+                        maxLength: 253
+                        type: string
+                        x-kubernetes-validations:
+                        - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                          message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                            or digit
+                    required:
+                    - name
+                    type: object
                 type: object
                 default: {}
               etcd:

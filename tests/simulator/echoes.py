@@ -22,12 +22,12 @@ from sealcluster.engine.ports import Ports
 from sealcluster.status.builder import status_of
 from sealcluster.status.preflight_report import all_checks
 from sealcluster.status.report import Report
-from simulator import add_ons, logins
+from simulator import add_ons, custom_cas, logins
 from simulator.simulation import Simulation
 
 KINDS = (
     *("password", "key", "passphrase", "sudo", "host", "bastion", "pull", "registry", "mirror", "s3-id", "s3-key", "config", "values"),
-    *("authentication", "audit", "admission", "variable", "proxy", "bmc"),
+    *("authentication", "audit", "admission", "variable", "proxy", "bmc", "ca"),
 )
 WORDS = {kind: f"c4n{hashlib.sha256(kind.encode()).hexdigest()[:17]}" for kind in KINDS}
 _TELLING = 10
@@ -41,6 +41,14 @@ def _base64(text: str) -> str:
 LOGINS = {f"{kind} in base64": _base64(f"user:{WORDS[kind]}") for kind in ("pull", "registry", "mirror", "proxy", "bmc")}
 _CERTIFICATE = "-----BEGIN CERTIFICATE-----\nTUlJQg==\n-----END CERTIFICATE-----\n"
 _PRIVATE_KEY = f"-----BEGIN OPENSSH PRIVATE KEY-----\n{WORDS['key']}\n-----END OPENSSH PRIVATE KEY-----\n"
+_CAS = ("ca", "etcd", "proxy")
+
+
+def _custom_ca(name: str) -> dict[str, str]:
+    certificate, key = custom_cas.issue(name, custom_cas.ROOT).pair
+    return {"tls.crt": certificate, "tls.key": f"passphrase: {WORDS['ca']}\n{key}"}
+
+
 SECRETS = {
     "ssh": {
         "password": WORDS["password"],
@@ -62,6 +70,7 @@ SECRETS = {
     "admission": {
         "text": f"apiVersion: apiserver.config.k8s.io/v1\nkind: AdmissionConfiguration\nplugins: [{{name: {WORDS['admission']}}}]\n"
     },
+    **{f"company-{name}": _custom_ca(name) for name in _CAS},
     "public": {"authority": _CERTIFICATE, "known_hosts": "elsewhere.example ssh-ed25519 AAAAC3NzaC1lZDI1NTE5\n"},
 }
 """The data of the Secrets by name. Only `public` has no canary."""
@@ -93,6 +102,7 @@ def with_secrets(spec: SealClusterSpec) -> SealClusterSpec:
         "registries": [registry | {"mirrors": [mirror]}],
         "etcd": {"backup": store | access},
         "apiServer": files,
+        "certificates": document["certificates"] | {f"{name}SecretRef": {"name": f"company-{name}"} for name in _CAS},
     }
     document["images"][1]["env"] = {"API_TOKEN": WORDS["variable"]}
     return SealClusterSpec.model_validate(document | more)

@@ -158,6 +158,7 @@ _MOVES = "the machine must move too, as in tests/sim/network"
 UNVARIED: Mapping[str, str] = {
     "adopt": "it needs a cluster of another tool, as in adopted_clusters.py",
     "images[].name": "another name is another add-on, and needs consent, as in entry_edits.py",
+    **dict.fromkeys((f"certificates.{name}SecretRef" for name in ("ca", "etcd", "proxy")), "an edit takes effect only with a rotation"),
     "images[].recipe": "only built-in images have one",
     "images[].intermediateRefs": "it names the path itself",
     "images[].chart": "it only says how an image is packed, which the simulation does not run",

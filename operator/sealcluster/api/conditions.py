@@ -112,6 +112,7 @@ class Reason(StrEnum):
     # ControlPlaneInitialized
     PKI_MISSING = "PKIMissing"
     PKI_INVALID = "PKIInvalid"
+    CUSTOM_CA_REFUSED = "CustomCARefused"
     PKI_EXPIRED = "PKIExpired"
     RECORDS_OUTDATED = "RecordsOutdated"
     STATE_UNREADABLE = "StateUnreadable"

@@ -9,8 +9,12 @@ from pydantic import AfterValidator, Field, Strict
 from sealcluster.api.base import ApiModel, Immutable, ScalarRule
 from sealcluster.api.gates import Gate
 from sealcluster.api.messages import matching
-from sealcluster.api.references import KeyRef
+from sealcluster.api.references import KeyRef, SecretRef
 from sealcluster.api.scalars import MAX_HOSTS, Duration, Flag
+
+CA_FIELDS = {name: f"spec.certificates.{name}SecretRef" for name in ("ca", "etcd", "proxy")}
+"""The field for each CA that a user can supply, by Cluster API's name of that CA."""
+CA_KEYS = ("tls.crt", "tls.key")
 
 
 class DeletionPolicy(StrEnum):
@@ -28,7 +32,7 @@ class Certificates(ApiModel):
     Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
 
     ca_validity: Annotated[Duration, Immutable("the CAs were created with it")] = "100y"
-    """Lifetime of the cluster's CAs.
+    """Lifetime of the CAs that SealCluster creates.
     Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
 
     extra_sans: Annotated[
@@ -47,6 +51,22 @@ class Certificates(ApiModel):
     ] = ()
     """Additional DNS names, in lower case, and IPv4 addresses (subject alternative names) in the API servers' certificates. New ones are applied
     at once."""
+
+    ca_secret_ref: SecretRef | None = None
+    """Secret with your own CA for Kubernetes: its certificate and issuers in tls.crt, and its key in tls.key. It takes effect when the cluster
+    is created, and when its CAs are rotated. Default: SealCluster creates the CA."""
+
+    etcd_secret_ref: SecretRef | None = None
+    """Secret with your own CA for etcd, in the form of caSecretRef. It must be a separate CA."""
+
+    proxy_secret_ref: SecretRef | None = None
+    """Secret with your own CA for the front proxy, in the form of caSecretRef. It must be a separate CA."""
+
+    @property
+    def ca_secrets(self) -> dict[str, str]:
+        """The Secret of each CA that the user supplies, by the CA's name."""
+        references = {"ca": self.ca_secret_ref, "etcd": self.etcd_secret_ref, "proxy": self.proxy_secret_ref}
+        return {name: str(reference.name) for name, reference in references.items() if reference is not None}
 
 
 class Drain(ApiModel):

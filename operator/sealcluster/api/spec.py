@@ -193,6 +193,10 @@ class SealClusterSpec(ApiModel):
         staying = self.model_copy(update={"images": tuple(image for image in self.images if not image.is_removed)})
         return tuple(dict.fromkeys((kind, name) for _, kind, name in references_in(staying)))
 
+    def needed_objects(self) -> tuple[tuple[str, str], ...]:
+        """Returns those of `referenced_objects` that an existing cluster needs. Its records have the CAs."""
+        return self.model_copy(update={"certificates": Certificates()}).referenced_objects()
+
     def entries_with_values_from(self, place: tuple[str, str, str]) -> list[str]:
         """Returns the names of the images that take values from this key of a Secret or ConfigMap."""
         staying = (image for image in self.images if not image.is_removed)

@@ -237,7 +237,7 @@ def _store(context: Context, records: Records, source: _Source, found: _Found) -
 
 
 def _require_referenced(records: Records, cluster: SealCluster) -> None:
-    missing = [f"{kind} {name}" for kind, name in cluster.spec.referenced_objects() if records.data(kind, name) is None]
+    missing = [f"{kind} {name}" for kind, name in cluster.spec.needed_objects() if records.data(kind, name) is None]
     if missing:
         remedy = f"add them to a copy of {records.directory / 'cluster.yaml'}, and run `sealcluster apply -f` on it"
         print_message(f"the hosts do not keep your own {', '.join(missing)}", remedy)

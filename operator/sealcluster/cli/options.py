@@ -183,6 +183,7 @@ class ClusterOptions:
     transport: Annotated[
         str, typer.Option("-t", "--transport", metavar="KIND", help="Format of image files: oci-archive or docker-archive.")
     ] = "oci-archive"
+    ca_dir: Annotated[Path | None, typer.Option(metavar="DIR", help="Directory with your own CA: ca.crt and ca.key.")] = None
 
 
 AcknowledgeData = Annotated[

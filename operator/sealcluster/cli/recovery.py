@@ -87,7 +87,7 @@ def to_directory(context: Context, cluster: SealCluster, backup: Opened, databas
         if found.kubeconfig:
             run(management.save_kubeconfig(found.kubeconfig))
         records.store_applied(cluster)
-    missing = [f"{kind} {name}" for kind, name in cluster.spec.referenced_objects() if records.data(kind, name) is None]
+    missing = [f"{kind} {name}" for kind, name in cluster.spec.needed_objects() if records.data(kind, name) is None]
     print_message(f"the records of {records.name} are in {records.directory}")
     if database is not None:
         print_message(
@@ -119,7 +119,7 @@ def to_management_cluster(context: Context, management: ManagementOptions, clust
             return [[piece.todo, piece.kind, f"{namespace}/{piece.name}", piece.what] for piece in pieces]
 
     show(columns(context.environment.run(work())))
-    needed = ", ".join(f"{kind} {needed}" for kind, needed in cluster.spec.referenced_objects())
+    needed = ", ".join(f"{kind} {needed}" for kind, needed in cluster.spec.needed_objects())
     if needed:
         print_message(f"the operator also needs your own {needed} in the namespace {namespace}: they are not part of a backup")
     print_message(f"to follow the operator: kubectl seal status {name} -n {namespace} --watch")

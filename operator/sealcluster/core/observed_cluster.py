@@ -11,6 +11,7 @@ from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.activities import Activity, cluster_activities
 from sealcluster.core.add_ons import ADD_ON
 from sealcluster.core.container_images import registry_content
+from sealcluster.core.custom_cas import CustomCAs
 from sealcluster.core.deliveries import ImageUse, deliveries_of
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import Backup, ClusterFacts, NodeFacts
@@ -147,6 +148,7 @@ class ObservedCluster:
     """Problems of the observation itself that concern no single host, such as a missing pull secret."""
     hold: Hold | None = None
     """Set while the records may be older than the cluster, or another manager has it."""
+    custom_cas: CustomCAs = field(default_factory=CustomCAs)
 
     @cached_property
     def results(self) -> dict[tuple[Any, ...], Any]:

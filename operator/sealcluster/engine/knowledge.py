@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 
 from sealcluster.api import Host, SealClusterSpec
 from sealcluster.core.builtin import FLANNEL, recipe_of
+from sealcluster.core.custom_cas import CustomCAs
 from sealcluster.core.deliveries import ImageUse
 from sealcluster.core.facts import ClusterFacts, HostFacts
 from sealcluster.core.host_view import UNTREATED, HostView, unless_ended
@@ -58,6 +59,7 @@ class Knowledge:
     image_refs: tuple[tuple[str, str], ...] = ()
     failures: dict[str, Failure] = field(default_factory=dict)
     pki: PKI | None = None
+    custom_cas: CustomCAs = field(default_factory=CustomCAs)
     kubeconfig: str | None = None
     kubeconfig_renewal: float | None = None
     config_texts: dict[tuple[str, str, str], str] = field(default_factory=dict)
@@ -213,6 +215,7 @@ class Knowledge:
             gates=self.gates.verdict,
             retried_at=self.retried_at,
             pki=self.pki,
+            custom_cas=self.custom_cas,
             registry_password=self.pki.registry_password if self.pki else "",
             running=dict(running),
             failures=dict(self.failures),

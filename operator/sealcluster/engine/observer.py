@@ -24,6 +24,7 @@ from sealcluster.core.unknown import UNKNOWN
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
 from sealcluster.engine.backoff import delay
 from sealcluster.engine.connections import remedy_for_swap, ssh_secrets, target
+from sealcluster.engine.custom_cas import observe_custom_cas
 from sealcluster.engine.facts_query import POD_TEST, facts_query
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.monitors.canary import CanaryMonitor
@@ -194,6 +195,7 @@ class Observer(Knowledge):
             else:
                 self.kubeconfig_renewal = None
             await self._load_texts()
+            self.custom_cas = await observe_custom_cas(self)
         except TransientError as error:
             if self.pki is None or not all(map(self._was_read, self._referenced_configs())):
                 raise  # nobody may decide without records that were never read

@@ -7,6 +7,7 @@ import zlib
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.plan import PhasePlan
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
@@ -161,7 +162,8 @@ class Polling:
         if refresh_is_due and self.scheduler.idle and not self.settling(now):
             await self.refresh()
             return
-        if view.problems:
+        awaits_a_ca = any(problem.reason is Reason.CUSTOM_CA_REFUSED for problem in report.problems)
+        if view.problems or awaits_a_ca:
             await self.observer.load_records()
         known = self.observer.observations
         watched = self.scheduler.blocked | _watched(view, plans)

@@ -31,7 +31,10 @@ ENCRYPTION_KEY = "encryption.yaml"
 REQUIRED = (*PAIRS, "registry")
 SUFFIXES = (*REQUIRED, ENCRYPTION)
 """Clusters of releases that did not encrypt Secrets in etcd have no `<name>-encryption`."""
-NOT_INITIALIZED = "if this cluster was never initialized, remove or rename the existing Secrets"
+NOT_INITIALIZED = (
+    "if this cluster was never initialized, remove or rename the existing Secrets; "
+    "to use one as its CA, put the new name into spec.certificates.caSecretRef"
+)
 
 
 class PKIStore:

@@ -12,6 +12,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
+from sealcluster.rules.custom_cas import READING, are_cas_read
 from sealcluster.rules.encryption import lost_keys_message, lost_keys_remedy
 from sealcluster.rules.kubeadm_inputs import certificate_policy
 from sealcluster.rules.preflight.checks import excluded, preflight
@@ -42,6 +43,8 @@ class CertificateAuthorities(Phase):
     @staticmethod
     def _waiting_for(view: ClusterView) -> Wait | None:
         """Return what the creation waits for, or None if it can start."""
+        if not are_cas_read(view):
+            return READING
         checks = preflight(view)
         passed = any(host.facts is not None and not excluded(checks, [host.name]) for host in view.control_plane)
         if passed and view.rootfs is not None:
@@ -65,7 +68,7 @@ class CertificateAuthorities(Phase):
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Create and store the CAs and keys, and record that they exist."""
-        pki = await context.certs.create(certificate_policy(view))
+        pki = await context.certs.create(certificate_policy(view), custom=view.custom_cas.given)
         await context.executor.create_pki(pki)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:

@@ -38,6 +38,7 @@ from sealcluster.rules.certificates import (
     pending_restart_digest,
     request_config,
 )
+from sealcluster.rules.custom_cas import expiry_warning
 from sealcluster.rules.disruption import is_stopping, reason_not_to_disrupt
 from sealcluster.rules.distribute_rootfs import rootfs_ready
 from sealcluster.rules.gate import Gate
@@ -263,7 +264,9 @@ def _validity(view: ClusterView, plan: PhasePlan) -> ConditionValue:
     if expiry < now + MONTH and not renewal_is_ahead:
         days = (expiry - now) / 86400
         message = f"a certificate on {name} expires in {days:.0f} days{why}"
-        return ConditionValue.true(Reason.CERTIFICATE_EXPIRING, message)
+        return ConditionValue.true(Reason.CERTIFICATE_EXPIRING, "; ".join(filter(None, (message, expiry_warning(view)))))
+    if warning := expiry_warning(view):
+        return ConditionValue.true(Reason.CERTIFICATE_EXPIRING, warning)
     return ConditionValue.true()
 
 

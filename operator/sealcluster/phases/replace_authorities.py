@@ -42,6 +42,7 @@ from sealcluster.rules.certificates import (
     successor_digest,
 )
 from sealcluster.rules.commands import request_command
+from sealcluster.rules.custom_cas import READING, are_cas_read, custom_ca_refusal
 from sealcluster.rules.disruption import max_unavailable, reason_not_to_disrupt
 from sealcluster.rules.join import may_be_joining
 from sealcluster.rules.kubeadm_inputs import certificate_policy
@@ -81,9 +82,15 @@ class ReplaceAuthorities(Phase):
         if with_old_authorities:
             return self._plan_changes(view, with_old_authorities)
         if rotation.running or request:
-            create = Action(self.name, CREATE, why="it was requested", waiting_for=view.first_unhealthy)
-            return PhasePlan((create,), total=1)
+            return self._plan_creation(view)
         return PhasePlan()
+
+    def _plan_creation(self, view: ClusterView) -> PhasePlan:
+        """Plan the new CAs, unless the user has yet to supply a suitable one."""
+        if refusal := custom_ca_refusal(view):
+            return PhasePlan(problems=(replace(refusal, phase=self.name),), total=1)
+        waiting_for = view.first_unhealthy if are_cas_read(view) else READING
+        return PhasePlan((Action(self.name, CREATE, why="it was requested", waiting_for=waiting_for),), total=1)
 
     def _retire(self, view: ClusterView) -> Action:
         """Plan the removal of the former CAs. It waits for joining and leaving hosts, which may still need them."""
@@ -172,7 +179,7 @@ class ReplaceAuthorities(Phase):
         assert pki is not None
         if action.type is CREATE:
             await executor.update_state(lambda state: _with_rotation_begun(view, state))
-            await executor.replace_pki(await context.certs.add_successors(pki, certificate_policy(view)))
+            await executor.replace_pki(await context.certs.add_successors(pki, certificate_policy(view), custom=view.custom_cas.given))
         elif action.type is CONTINUE:
             await executor.update_state(lambda state: _with_request_added(view, state))
         elif action.type is RETIRE:

@@ -19,9 +19,11 @@ from sealcluster.core.ports import PKI, CertificatePolicy, NodeIdentity
 from sealcluster.core.renewal import renewal_time
 from sealcluster.pki.authority import Authority, discovery_hash, is_successor
 from sealcluster.pki.bundle import ClusterPKI, add_successors, create_pki, load_pki
+from sealcluster.pki.chains import to_pem
 from sealcluster.pki.encryption import new_encryption, new_key
 from sealcluster.pki.inspection import is_signed_by, problems, read_certificate
 from sealcluster.pki.leaf_certificates import LeafSpec, admin_leaf, expected_certificates, kubelet_certificates
+from sealcluster.pki.name_constraints import check_names
 from sealcluster.pki.signing import create_client, sign
 
 KubeconfigWriter = Callable[[str, str, str, str, str, str], str]
@@ -41,13 +43,16 @@ class Certificates:
         self._clock = clock
         self._write_kubeconfig = write_kubeconfig
 
-    async def create(self, policy: CertificatePolicy) -> PKI:
-        created = await asyncio.to_thread(create_pki, _time(self._clock()), timedelta(seconds=policy.ca_validity_seconds))
+    async def create(self, policy: CertificatePolicy, custom: Mapping[str, tuple[str, str]] | None = None) -> PKI:
+        created = await asyncio.to_thread(create_pki, _time(self._clock()), timedelta(seconds=policy.ca_validity_seconds), custom=custom)
         return PKI(**created.pairs(), registry_password=secrets.token_urlsafe(24), encryption=new_encryption())
 
-    async def add_successors(self, pki: PKI, policy: CertificatePolicy) -> PKI:
+    async def add_successors(self, pki: PKI, policy: CertificatePolicy, custom: Mapping[str, tuple[str, str]] | None = None) -> PKI:
         validity = timedelta(seconds=policy.ca_validity_seconds)
-        return await asyncio.to_thread(add_successors, pki, _time(self._clock()), validity)
+        return await asyncio.to_thread(add_successors, pki, _time(self._clock()), validity, custom)
+
+    def custom_chains(self, pki: PKI) -> dict[str, str]:
+        return {name: to_pem(chain) for name, chain in _loaded(pki).custom_chains().items()}
 
     def succeeds(self, pair: tuple[str, str], certificate: str) -> bool:
         return is_successor(pair, certificate)
@@ -137,6 +142,7 @@ class Certificates:
                 reason=Reason.PKI_INVALID,
                 host=node.name,
             )
+        check_names(loaded.custom_chains(), (leaf for name, leaf in leaves.items() if name in requests))
         validity = timedelta(seconds=policy.validity_seconds)
         return {
             name: sign(request, leaves[name], loaded.authority(leaves[name].ca), validity, _time(now))

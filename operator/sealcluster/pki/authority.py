@@ -16,6 +16,8 @@ from cryptography.x509.oid import NameOID
 from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import Pair, certificates, keys
 from sealcluster.core.errors import TerminalError
+from sealcluster.pki.chains import Chain, carried_by, carrier, extension, parse_chain, to_pem, without_root
+from sealcluster.pki.custom import NEXT_CA, read_custom, refusal
 from sealcluster.pki.keys import (
     KeyAlgorithm,
     PrivateKey,
@@ -60,18 +62,38 @@ class Authority:
         """The public key, which verifies the certificates that this CA signed."""
         return accept_public_key(self.certificate.public_key(), f"the CA {self.name!r}")
 
-    def successor(self, validity: timedelta, now: datetime) -> Authority:
-        """Create the CA that replaces this one, with its link. Its own name tells it from this one for clients that choose by name."""
+    @cached_property
+    def chain(self) -> Chain:
+        """The user's certificate of this CA and its issuers. Empty unless a user has supplied it."""
+        return carried_by(self.certificate)
+
+    @property
+    def intermediates(self) -> str:
+        """What a server sends after the link for clients that trust only the user's root, in PEM.
+
+        OpenSSL takes the link and tries no other way, so it needs the former CA's chain too.
+        """
+        former = carried_by(parse_chain(self.link)[0]) if self.link else ()
+        return to_pem(without_root((*self.chain, *former)))
+
+    def successor(self, validity: timedelta, now: datetime, new: Authority | None = None) -> Authority:
+        """Return the CA that replaces this one, with its link. It is created, unless the user supplies it as `new`."""
         constraints = self.certificate.extensions.get_extension_for_class(x509.BasicConstraints).value
         if constraints.path_length == 0:
             raise TerminalError(
                 f"replacing the CA {self.name!r}: its certificate forbids CAs below it, so clients that trust it could not trust the new one",
                 reason=Reason.PKI_INVALID,
             )
-        common_name = f"{_common_name(self.certificate.subject).partition('-20')[0]}-{now:%Y%m%d%H%M}"
-        new = create_authority(self.name, common_name, validity, now, algorithm_of(self.key))
+        if new is None and self.chain:
+            raise refusal(self.name, "SealCluster does not replace your CA with one of its own", NEXT_CA)
+        if new is None:
+            # Its own name tells it from this one for clients that choose by name.
+            common_name = f"{_common_name(self.certificate.subject).partition('-20')[0]}-{now:%Y%m%d%H%M}"
+            new = create_authority(self.name, common_name, validity, now, algorithm_of(self.key))
         ends = min(new.certificate.not_valid_after_utc, self.certificate.not_valid_after_utc)
-        link = _certify(new.public_key, new.certificate.subject, self.certificate, self.key, (new.certificate.not_valid_before_utc, ends))
+        link = _certify(
+            new.public_key, new.certificate.subject, self.certificate, self.key, (new.certificate.not_valid_before_utc, ends), new.chain
+        )
         return replace(new, link=link.public_bytes(Encoding.PEM).decode())
 
 
@@ -86,6 +108,18 @@ def create_authority(
     key = generate_key(algorithm)
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, common_name)])
     return Authority(name, _certify(key.public_key(), subject, None, key, (now - BACKDATE, now + validity)), key_pem(key))
+
+
+def custom_authority(name: str, pair: Pair, now: datetime) -> Authority:
+    """Return a user's CA with a self-signed certificate for its name and key, which ends when its chain does.
+
+    The cluster trusts only that certificate. With the root, it would accept the clients of every other CA below it. With
+    the intermediate certificate, clients such as Python would refuse the API, because it is not self-signed.
+    """
+    given = read_custom(name, pair)
+    key = load_key(given.key_pem, f"the CA {name!r}")
+    life = now - BACKDATE, min(certificate.not_valid_after_utc for certificate in given.chain)
+    return Authority(name, _certify(key.public_key(), given.chain[0].subject, None, key, life, given.chain), given.key_pem)
 
 
 def load_authority(name: str, pair: Pair) -> Authority:
@@ -132,11 +166,17 @@ def _common_name(subject: x509.Name) -> str:
 
 
 def _certify(
-    key: PublicKey, subject: x509.Name, issuer: x509.Certificate | None, signer: PrivateKey, life: tuple[datetime, datetime]
+    key: PublicKey,
+    subject: x509.Name,
+    issuer: x509.Certificate | None,
+    signer: PrivateKey,
+    life: tuple[datetime, datetime],
+    chain: Chain = (),
 ) -> x509.Certificate:
-    """A CA's certificate for this key, signed by the issuer or, without one, by itself."""
-    identifier = x509.SubjectKeyIdentifier.from_public_key(key)
-    return (
+    """A CA's certificate for this key, signed by the issuer or, without one, by itself. A user's CA has a `chain`."""
+    given_identifier = extension(chain[0], x509.SubjectKeyIdentifier) if chain else None
+    identifier = given_identifier or x509.SubjectKeyIdentifier.from_public_key(key)
+    builder = (
         x509.CertificateBuilder()
         .subject_name(subject)
         .issuer_name(issuer.subject if issuer is not None else subject)
@@ -148,10 +188,14 @@ def _certify(
         .add_extension(key_usage(encipher=True, sign_certificates=True), critical=True)
         .add_extension(identifier, critical=False)
         .add_extension(issuer_identifier(issuer) if issuer is not None else _own_identifier(identifier), critical=False)
-        # Like kubeadm's CAs, this one has its own name as SAN, because Go does not match common names.
-        .add_extension(x509.SubjectAlternativeName([x509.DNSName(_common_name(subject))]), critical=False)
-        .sign(signer, hashes.SHA256())
     )
+    if not chain:
+        # Like kubeadm's CAs, this one has its own name as SAN, because Go does not match common names.
+        builder = builder.add_extension(x509.SubjectAlternativeName([x509.DNSName(_common_name(subject))]), critical=False)
+    chain_of_issuer = chain if issuer is None else without_root(carried_by(issuer))
+    if chain_of_issuer:
+        builder = builder.add_extension(carrier(chain_of_issuer), critical=False)
+    return builder.sign(signer, hashes.SHA256())
 
 
 def issuer_identifier(issuer: x509.Certificate) -> x509.AuthorityKeyIdentifier:

@@ -16,7 +16,8 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import PKI
-from sealcluster.pki.authority import Authority, create_authority, load_authority
+from sealcluster.pki.authority import Authority, create_authority, custom_authority, load_authority
+from sealcluster.pki.chains import Chain
 from sealcluster.pki.keys import KeyAlgorithm, generate_rsa_key, key_pem, public_key_of, public_pem
 
 Pairs = Mapping[str, tuple[str, str]]
@@ -42,6 +43,10 @@ class ClusterPKI:
         """The CA with this name, as in `LeafSpec.ca`."""
         return {"ca": self.ca, "etcd": self.etcd, "proxy": self.proxy}[name]
 
+    def custom_chains(self) -> dict[str, Chain]:
+        """The chains of the CAs that a user has supplied, by name."""
+        return {ca.name: ca.chain for ca in (self.ca, self.etcd, self.proxy) if ca.chain}
+
     def pairs(self) -> dict[str, tuple[str, str]]:
         """The PEM pairs for storage. Secret."""
         pairs = {a.name: (a.certificate_pem, a.key_pem.decode()) for a in (self.ca, self.etcd, self.proxy)}
@@ -49,21 +54,31 @@ class ClusterPKI:
         return pairs
 
 
-def create_pki(now: datetime, validity: timedelta, algorithm: KeyAlgorithm = KeyAlgorithm.RSA_2048) -> ClusterPKI:
+def create_pki(
+    now: datetime, validity: timedelta, algorithm: KeyAlgorithm = KeyAlgorithm.RSA_2048, custom: Pairs | None = None
+) -> ClusterPKI:
     """Create the CAs and the service-account key (about half a second of CPU). Only for clusters that are not initialized yet."""
-    ca, etcd, proxy = (create_authority(name, common_name, validity, now, algorithm) for name, common_name in _COMMON_NAMES.items())
+    given = _custom_authorities(custom, now)
+    ca, etcd, proxy = (
+        given.get(name) or create_authority(name, common_name, validity, now, algorithm) for name, common_name in _COMMON_NAMES.items()
+    )
     sa = generate_rsa_key()
     return ClusterPKI(ca, etcd, proxy, (public_pem(sa.public_key()).decode(), key_pem(sa).decode()))
 
 
-def add_successors(pki: PKI, now: datetime, validity: timedelta) -> PKI:
-    """The PKI with a new CA beside each one, as `core.authorities` describes."""
+def add_successors(pki: PKI, now: datetime, validity: timedelta, custom: Pairs | None = None) -> PKI:
+    """The PKI with a new CA beside each one, as `core.authorities` describes. `custom` has those that a user supplies."""
+    given = _custom_authorities(custom, now)
 
     def beside(name: str, pair: tuple[str, str]) -> tuple[str, str]:
-        new = load_authority(name, pair).successor(validity, now)
+        new = load_authority(name, pair).successor(validity, now, given.get(name))
         return _lines(in_use(pair)[0]) + new.certificate_pem + new.link, _lines(in_use(pair)[1]) + new.key_pem.decode()
 
     return replace(pki, ca=beside("ca", pki.ca), etcd=beside("etcd", pki.etcd), proxy=beside("proxy", pki.proxy))
+
+
+def _custom_authorities(custom: Pairs | None, now: datetime) -> dict[str, Authority]:
+    return {name: custom_authority(name, pair, now) for name, pair in (custom or {}).items()}
 
 
 def _lines(pem: str) -> str:

@@ -4,19 +4,17 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import datetime
-from typing import TypeVar
 
 from cryptography import x509
-from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
+from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.x509.oid import NameOID
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.pki.authority import Authority
+from sealcluster.pki.chains import extension, has_issued
 from sealcluster.pki.leaf_certificates import LeafSpec
 from sealcluster.pki.signing import USAGE_OIDS
-
-_Extension = TypeVar("_Extension", bound=x509.ExtensionType)
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,12 +68,7 @@ def problems(pem: str, leaf: LeafSpec, ca: Authority, now: datetime) -> tuple[st
 
 def is_signed_by(pem: str, ca: Authority) -> bool:
     """True if this CA signed the certificate. Raises TerminalError for other text."""
-    certificate = _load(pem, "to check its CA")
-    try:
-        certificate.verify_directly_issued_by(ca.certificate)
-    except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
-        return False
-    return True
+    return has_issued(ca.certificate, _load(pem, "to check its CA"))
 
 
 def _load(pem: str, what: str) -> x509.Certificate:
@@ -87,8 +80,8 @@ def _load(pem: str, what: str) -> x509.Certificate:
 
 def _facts(certificate: x509.Certificate) -> CertificateFacts:
     subject = certificate.subject
-    names = _extension(certificate, x509.SubjectAlternativeName)
-    usages = _extension(certificate, x509.ExtendedKeyUsage)
+    names = extension(certificate, x509.SubjectAlternativeName)
+    usages = extension(certificate, x509.ExtendedKeyUsage)
     by_oid = {oid: name for name, oid in USAGE_OIDS.items()}
     common = subject.get_attributes_for_oid(NameOID.COMMON_NAME)
     return CertificateFacts(
@@ -100,10 +93,3 @@ def _facts(certificate: x509.Certificate) -> CertificateFacts:
         not_before=certificate.not_valid_before_utc,
         not_after=certificate.not_valid_after_utc,
     )
-
-
-def _extension(certificate: x509.Certificate, kind: type[_Extension]) -> _Extension | None:
-    try:
-        return certificate.extensions.get_extension_for_class(kind).value
-    except x509.ExtensionNotFound:
-        return None

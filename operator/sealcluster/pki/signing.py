@@ -82,7 +82,8 @@ def issue(key: PublicKey, leaf: LeafSpec, ca: Authority, validity: timedelta, no
     names += [x509.IPAddress(ipaddress.ip_address(address)) for address in leaf.addresses]
     if names:
         builder = builder.add_extension(x509.SubjectAlternativeName(names), critical=False)
-    return builder.sign(ca.key, hashes.SHA256()).public_bytes(Encoding.PEM).decode() + ca.link
+    intermediates = ca.intermediates if "server" in leaf.usages else ""
+    return builder.sign(ca.key, hashes.SHA256()).public_bytes(Encoding.PEM).decode() + ca.link + intermediates
 
 
 def create_client(leaf: LeafSpec, ca: Authority, validity: timedelta, now: datetime) -> ClientCertificate:

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from sealcluster.api.status import MAX_WARNING, MAX_WARNINGS
 from sealcluster.core.builtin import packing_warnings
 from sealcluster.core.view import ClusterView
+from sealcluster.rules.custom_cas import custom_ca_warnings
 from sealcluster.rules.diagnosis import clock_warnings
 from sealcluster.rules.end_of_life import age_warnings
 from sealcluster.rules.image_drift import foreign_binaries, lowered_limits
@@ -53,6 +54,7 @@ def _warnings(view: ClusterView) -> Iterator[str]:
             f"nothing tests whether changes of Services reach the hosts: {view.network.canary_obstacle}; "
             "remove that cause, or set spec.healthChecks.services to false"
         )
+    yield from custom_ca_warnings(view)
     yield from copy_warnings(view)
     yield from volume_warnings(view)
     yield from value_warnings(view)

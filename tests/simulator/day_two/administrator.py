@@ -13,7 +13,7 @@ from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
 from sealcluster.status.report import Report
-from simulator import specs
+from simulator import custom_cas, specs
 from simulator.day_two import STEP
 from simulator.day_two.checks import Checks
 from simulator.day_two.lasting import Fault
@@ -96,6 +96,11 @@ class Administrator:
     def set_kubeadm(self, **sections: object) -> None:
         """Replace these sections of spec.kubeadm in the manifest."""
         self.spec["kubeadm"] = {**self.spec["kubeadm"], **sections}
+
+    def supply_ca(self) -> None:
+        """Put a new CA of the company into a Secret, and name that in the manifest."""
+        self.sim.management.set("Secret", "company", custom_cas.issue(self.new_value(), custom_cas.ROOT).secret)
+        self.spec["certificates"] = {**self.spec["certificates"], "caSecretRef": {"name": "company"}}
 
     def add_host(self, name: str, number: int, role: str) -> None:
         """Add a new machine to the manifest, with its BMC if the others have one."""

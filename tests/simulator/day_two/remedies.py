@@ -161,6 +161,9 @@ def _edit(admin: Administrator, problem: Problem, remedy: str) -> bool:
     elif remedy.startswith(f"copy {ENCRYPTION_FILE}"):
         keys = max(machine.files.text(ENCRYPTION_FILE) for machine in admin.control_plane())
         admin.model.machine(problem.host).files.force(ENCRYPTION_FILE, keys.encode())
+    elif problem.reason is Reason.CUSTOM_CA_REFUSED:
+        admin.supply_ca()
+        admin.apply()
     elif DROPPED_GATES[0] in problem.message:
         admin.set_kubeadm(kubeProxy={})
         admin.set_version(OLD_VERSION if "set spec.images back" in remedy else NEW_VERSION)

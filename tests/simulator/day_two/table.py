@@ -60,6 +60,7 @@ OPERATIONS: dict[str, Operation] = {
     "snapshots": Operation(requests.take_snapshots),
     "restore": Operation(requests.restore, weight=2),
     "rotate-authorities": Operation(requests.rotate_authorities),
+    "custom-ca": Operation(requests.change_to_custom_ca, origins=(Origin.PLAIN, Origin.FLANNEL, Origin.BUILT_IN), weight=0.5),
     "rotate-key": Operation(requests.rotate_key),
     "delete": Operation(requests.delete, once=True, is_last=True, weight=2),
     # hosts

@@ -49,12 +49,18 @@ async def connect_kubelet(run: Execution, op: ConnectKubelet) -> None:
     run.machine.units.start("kubelet", run.now)
 
 
+def _is_custom(ca: str) -> bool:
+    return ca.startswith("-----BEGIN") and "chain" in certificate_texts.read(ca)
+
+
 @simulates(TrustAuthorities, seconds=(5.0, 30.0))
 async def trust_authorities(run: Execution, op: TrustAuthorities) -> None:
     """Change a control-plane host to other CAs."""
     machine, kube = run.machine, run.model.control_planes.of(run.machine)
     if kube is None:
         raise Failed(1, f"{PKI}/ca.crt: No such file or directory")
+    if _is_custom(machine.files.text(f"{PKI}/ca.crt")) and not _is_custom(op.ca):
+        run.model.violate(f"{machine.name}: the user's CA is replaced with one that SealCluster has made")
     await run.spend(0.2)
     run.model.control_planes.by_ca[op.ca] = kube
     for file in op.files:

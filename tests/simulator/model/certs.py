@@ -6,10 +6,15 @@ import base64
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import lru_cache
+from typing import Any
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import certificates, in_use, keys, replaced
+from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import PKI, CertificatePolicy, NodeIdentity
 from sealcluster.core.renewal import renewal_time
+from sealcluster.pki.chains import to_pem
+from sealcluster.pki.custom import read_custom
 from sealcluster.pki.encryption import encryption_config
 from simulator.model import certificate_texts
 from simulator.model.timing import Timing
@@ -23,6 +28,22 @@ _ISSUER = {
 }
 
 
+def _custom_fields(name: str, custom: Mapping[str, tuple[str, str]] | None) -> dict[str, object]:
+    """What the model's certificate says of a user's real CA."""
+    if not custom or name not in custom:
+        return {}
+    chain = read_custom(name, custom[name]).chain
+    return {"chain": to_pem(chain), "expires": min(each.not_valid_after_utc.timestamp() for each in chain)}
+
+
+@lru_cache(256)
+def _signing_ca(pair: tuple[str, str]) -> dict[str, Any]:
+    try:
+        return certificate_texts.read(certificates(pair)[len(keys(pair)) - 1])
+    except (ValueError, IndexError):
+        raise TerminalError("reading a CA: tls.crt is not a PEM CA certificate", reason=Reason.PKI_INVALID) from None
+
+
 class ModelCerts:
     """Creates certificate authorities and signs requests. `created` counts the PKIs it made."""
 
@@ -30,29 +51,34 @@ class ModelCerts:
         self._random = timing.generator("certs")
         self.created = 0
 
-    async def create(self, policy: CertificatePolicy) -> PKI:
+    async def create(self, policy: CertificatePolicy, custom: Mapping[str, tuple[str, str]] | None = None) -> PKI:
         """Create certificate authorities."""
         self.created += 1
         serial = self._random.getrandbits(64)
 
         def pair(name: str) -> tuple[str, str]:
-            public = certificate_texts.write("CERTIFICATE", ca=name, serial=serial)
+            public = certificate_texts.write("CERTIFICATE", ca=name, serial=serial, **_custom_fields(name, custom))
             return public, certificate_texts.write("PRIVATE KEY", ca=name, serial=serial)
 
         password, key = f"{self._random.getrandbits(96):024x}", base64.b64encode(self._random.randbytes(32)).decode()
         return PKI(pair("ca"), pair("etcd"), pair("proxy"), pair("sa"), password, encryption_config(key))
 
-    async def add_successors(self, pki: PKI, policy: CertificatePolicy) -> PKI:
+    async def add_successors(self, pki: PKI, policy: CertificatePolicy, custom: Mapping[str, tuple[str, str]] | None = None) -> PKI:
         """Create new certificate authorities beside the present ones."""
         serial = self._random.getrandbits(64)
 
         def beside(name: str, pair: tuple[str, str]) -> tuple[str, str]:
             former = in_use(pair)
-            new = certificate_texts.write("CERTIFICATE", ca=name, serial=serial)
+            new = certificate_texts.write("CERTIFICATE", ca=name, serial=serial, **_custom_fields(name, custom))
             link = certificate_texts.write("CERTIFICATE", ca=name, serial=serial, former=certificate_texts.identity(former[0]))
             return former[0] + new + link, former[1] + certificate_texts.write("PRIVATE KEY", ca=name, serial=serial)
 
         return replace(pki, ca=beside("ca", pki.ca), etcd=beside("etcd", pki.etcd), proxy=beside("proxy", pki.proxy))
+
+    def custom_chains(self, pki: PKI) -> dict[str, str]:
+        """The real certificates of the signing CAs that a user has supplied."""
+        signing = {name: _signing_ca(getattr(pki, name)) for name in ("ca", "etcd", "proxy")}
+        return {name: content["chain"] for name, content in signing.items() if "chain" in content}
 
     def succeeds(self, pair: tuple[str, str], certificate: str) -> bool:
         """True if the CA with this certificate has signed the link of this CA."""
@@ -148,7 +174,7 @@ class ModelCerts:
 
     def expiry(self, pem: str) -> float:
         """Expiry as Unix time in seconds."""
-        return float(certificate_texts.read(pem)["expires"])
+        return float(certificate_texts.read(pem).get("expires", "inf"))
 
     def names(self, pem: str) -> tuple[str, ...]:
         """Subject alternative names."""

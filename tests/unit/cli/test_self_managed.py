@@ -16,11 +16,13 @@ from sealcluster.kube.client import KubeClient
 from sealcluster.kube.pivot import Handover, put_text
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.kube.secret_data import AGENT, IDENTITY
+from simulator.custom_cas import ROOT, issue
 from simulator.model.images import FAR, HELLO, NEWER, ModelImages
 from simulator.model.objects import ObjectApi
 from simulator.model.volumes import add_local_volume
 
 from .own_cluster import OPERATOR, OwnCluster, operator_image
+from .test_custom_cas import FIRST, NEXT, chain_on, option
 
 pytestmark = pytest.mark.scenarios
 
@@ -229,6 +231,18 @@ def test_commands_find_the_cluster_after_kubectl_has_replaced_its_authorities(lo
     done = lone.cli("kubeconfig")
     assert (done.err, done.out != before) == ("", True)
     succeeds(lone.cli("rotate-authorities", "--retire", "--yes"))
+
+
+def test_the_operator_inside_rotates_to_the_ca_that_a_command_supplies(own, tmp_path):
+    succeeds(own.cli.run("--self-managed", *option(tmp_path, FIRST)))
+    succeeds(own.cli("run", *option(tmp_path, NEXT)))
+    succeeds(own.cli("rotate-authorities", "--retire", "--yes"))
+    assert chain_on(own.cli.environment.model.machine("a")) == NEXT.pair[0]
+    refused = own.cli("rotate-authorities", "--retire", "--yes")
+    assert refused.code and "needs the next CA" in refused.err
+    third = issue("third", ROOT)
+    succeeds(own.cli("run", *option(tmp_path, third)))
+    assert chain_on(own.cli.environment.model.machine("a")) == third.pair[0], "the operator has kept the request"
 
 
 def test_a_reset_is_refused_inside_and_done_from_outside(lone):

@@ -58,6 +58,12 @@ OPERATION: Mapping[Reason, Entry] = {
         "A CA, key or certificate request is unreadable, or they do not match, or the hosts have keys that the records lack.",
         "Restore the Secret that the message names from a backup. `sealcluster take-over` imports keys that only the hosts have.",
     ),
+    Reason.CUSTOM_CA_REFUSED: for_cluster(
+        C.CERTIFICATES_VALID,
+        TERMINAL,
+        "A CA that you supply is unfit or forbids a name, or a rotation lacks your next CA.",
+        "Put a suitable CA into the Secret that `spec.certificates` names. The message says what is wrong.",
+    ),
     Reason.PKI_EXPIRED: for_cluster(
         C.CERTIFICATES_VALID,
         TERMINAL,
@@ -315,7 +321,7 @@ OPERATION: Mapping[Reason, Entry] = {
         C.CERTIFICATES_VALID,
         DEGRADED,
         "A certificate has expired or will expire soon, although SealCluster renews certificates after two thirds of their life.",
-        "Remove what the message says the renewal waits for.",
+        "Remove what the message says the renewal waits for. If your own CA expires, supply the next one and rotate the CAs.",
     ),
     Reason.DRIFT_FOUND: for_host(
         C.DRIFTED,

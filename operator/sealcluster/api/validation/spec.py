@@ -166,6 +166,7 @@ def _adoption_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
         "configs": spec.configs,
         "registries": spec.registries,
         "apiServer": spec.api_server_places(),
+        **{f"certificates.{name}SecretRef": secret for name, secret in spec.certificates.ca_secrets.items()},
         "endpoint.address": spec.endpoint.address,
         "rollout.task": spec.rollout.task,
         "rollout.reboot": spec.rollout.reboot is not Reboot.NEVER,

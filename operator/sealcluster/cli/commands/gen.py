@@ -17,6 +17,8 @@ def gen(options: ClusterOptions, registries: RegistryOptions, output: OutputOpti
     asks_bundles = bool(options.add_ons or options.network) and has_only_bundles(settings_for(None, registries))
     if not options.self_managed and not leaves_version_open(options) and not asks_bundles:
         refuse_options("no version is looked up", given_options(registries), "pass it to the command that applies the manifest")
+    remedy = "put the CA into a Secret, and name that in spec.certificates.caSecretRef"
+    refuse_options("no Secret is printed", {"--ca-dir": options.ca_dir is not None}, remedy)
     document = draft(context, options, registries).document
     if options.self_managed:
         records = context.records(options.name)

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from sealcluster.cli.context import Context
 from sealcluster.cli.input.corrections import draft
+from sealcluster.cli.input.custom_cas import refer_to_cas
 from sealcluster.cli.input.manifests import validated
 from sealcluster.cli.input.own_operator import pass_settings
 from sealcluster.cli.input.registries import settings_for
@@ -32,5 +33,6 @@ def run(
         pass_settings(document["spec"], settings_for(manager.records, registries, afresh=found.afresh), before)
     known = {host["address"] for host in found.settled.get("hosts", ())}
     keys = refer_to_keys(document["spec"], options, login, new=before is None, known=known)
-    request = Request(validated(document), login=login, registries=registries, based_on=generation(before), keys=keys)
+    cas = refer_to_cas(document["spec"], options.name, options.ca_dir) if options.ca_dir is not None else {}
+    request = Request(validated(document), cas, login=login, registries=registries, based_on=generation(before), keys=keys)
     manager.apply("run", replace(request, draft=found), wait, output.format)

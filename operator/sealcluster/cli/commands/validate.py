@@ -15,7 +15,7 @@ from sealcluster.api.lifecycle import RemovalApproval
 from sealcluster.api.removals import removal_approval
 from sealcluster.cli.context import emit
 from sealcluster.cli.errors import print_message
-from sealcluster.cli.input.manifests import check_api_server_files, warn_of_spec
+from sealcluster.cli.input.manifests import check_api_server_files, check_cas, warn_of_spec
 from sealcluster.cli.input.pod_network import is_built_in_root
 from sealcluster.cli.input.repository import Problem, Repository
 from sealcluster.cli.input.text_files import display_name
@@ -91,6 +91,7 @@ def _check_clusters(repository: Repository) -> None:
         with repository.collecting(entry.path, name):
             # Another image than the built-in one may mount more into the API server.
             check_api_server_files(manifests, may_be_in_use=not any(is_built_in_root(image.ref) for image in spec.images))
+            check_cas(manifests)
         for address, field in revisions.addresses(spec):
             if (owner := owners.setdefault(address, f"{name} in {file}")) != f"{name} in {file}":
                 repository.errors.append(Problem(file, name, field, f"{address[0]} is also used by {owner}: give each cluster its own"))

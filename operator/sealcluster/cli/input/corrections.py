@@ -141,7 +141,7 @@ def _tell_forgotten(old: Document, new: Document) -> None:
 
 
 def _refuse_incomplete(options: ClusterOptions, records: Records, *, exists: bool) -> None:
-    additions = (options.masters, options.nodes, options.network, options.add_ons, options.values, options.self_managed)
+    additions = (options.masters, options.nodes, options.network, options.add_ons, options.values, options.self_managed, options.ca_dir)
     if options.images or (exists and any(additions)):
         return
     others = ", ".join(name for name in cluster_names(records.root) if name != records.name)

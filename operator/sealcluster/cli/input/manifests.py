@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from sealcluster.api import InvalidSealCluster, SealCluster, SealClusterSpec, parse, validate
+from sealcluster.api.lifecycle import CA_KEYS
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input import text_files
 from sealcluster.cli.input.image_names import image_reference
@@ -20,6 +21,7 @@ from sealcluster.cli.input.variables import overridden_variables
 from sealcluster.core.api_server_files import check_text
 from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.identity import IDENTITY
+from sealcluster.pki.custom import read_custom
 from sealcluster.readers import helm_differences, yaml_edit
 from sealcluster.render.kubeadm.value_types import unknown_fields
 
@@ -131,6 +133,17 @@ def check_api_server_files(manifests: Manifests, *, may_be_in_use: bool) -> None
     for kind, name, key in spec.api_server_places().values():
         if key in referenced.get((kind, name), {}):  # otherwise an earlier manifest may have brought it
             check_text(spec, (kind, name, key), referenced[kind, name][key], may_be_in_use=may_be_in_use)
+
+
+def check_cas(manifests: Manifests) -> None:
+    """Raises TerminalError if the file brings a CA that no cluster can use. Its lifetime counts only when it takes effect."""
+    for name, secret in manifests.cluster.spec.certificates.ca_secrets.items():
+        if (data := manifests.referenced.get(("Secret", secret))) is not None:
+            certificate, key = (data.get(key, "") for key in CA_KEYS)
+            try:
+                read_custom(name, (certificate, key))
+            except TerminalError as error:
+                raise invalid_spec(f"reading tls.crt and tls.key of Secret {secret}: {error.message}", error.remedy) from None
 
 
 def warn_of_values(text: str, path: Path) -> None:

@@ -111,9 +111,11 @@ def texts_for_operator(
 ) -> dict[tuple[str, str], tuple[Mapping[str, str], bool]]:
     """Returns the Secrets and ConfigMaps of the spec as an operator gets them, and for each whether it is one of the `given` ones."""
     texts: dict[tuple[str, str], tuple[Mapping[str, str], bool]] = {}
+    needed = cluster.spec.needed_objects()
     for kind, name in cluster.spec.referenced_objects():
         data = given.get((kind, name), records.data(kind, name))
-        if data is None and may_lack:
+        is_optional = may_lack or (kind, name) not in needed
+        if data is None and is_optional:
             continue
         if data is None:
             raise TerminalError(

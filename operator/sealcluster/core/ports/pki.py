@@ -59,11 +59,14 @@ class CertificatePolicy:
 class Certs(Protocol):
     """Certificate authority operations. They only use the CPU; slow ones run in a thread."""
 
-    async def create(self, policy: CertificatePolicy) -> PKI:
-        """Create certificate authorities, a random registry password and a key for the encryption of Secrets."""
+    async def create(self, policy: CertificatePolicy, custom: Mapping[str, tuple[str, str]] | None = None) -> PKI:
+        """Create the CAs that are not among the user's `custom` ones, a random registry password and a key for the encryption of Secrets."""
 
-    async def add_successors(self, pki: PKI, policy: CertificatePolicy) -> PKI:
+    async def add_successors(self, pki: PKI, policy: CertificatePolicy, custom: Mapping[str, tuple[str, str]] | None = None) -> PKI:
         """Return the PKI with a new CA beside each one (`core.authorities`). From then on, the new ones sign."""
+
+    def custom_chains(self, pki: PKI) -> dict[str, str]:
+        """Return the user's certificates (PEM) of each signing CA that a user has supplied, by the CA's name."""
 
     def succeeds(self, pair: tuple[str, str], certificate: str) -> bool:
         """Return True if the CA with this certificate has signed the link of this CA (`core.authorities`)."""

@@ -19,6 +19,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.observed_cluster import MAX_SKEW
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
+from sealcluster.rules.custom_cas import check_custom_cas
 from sealcluster.rules.kubelet_settings import effective_setting
 from sealcluster.rules.preflight.commands import how_to_install, needed_commands
 from sealcluster.rules.preflight.disk import MIN_FREE_MIB, check_disks, kubelet_settings_of_image
@@ -92,6 +93,7 @@ def _check_across_hosts(view: ClusterView, observed: Observed) -> Iterator[Check
     )
     yield from _check_unique_node_addresses(observed)
     yield from _check_clocks(view, observed)
+    yield from check_custom_cas(view)
     count = len(view.control_plane)
     if count % 2 == 0:
         yield Check(

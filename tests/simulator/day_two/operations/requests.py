@@ -41,6 +41,12 @@ async def rotate_authorities(admin: Administrator) -> None:
     admin.apply({ROTATE_AUTHORITIES_ANNOTATION: value, **retire})
 
 
+async def change_to_custom_ca(admin: Administrator) -> None:
+    """Supply a CA, and rotate to it. Later rotations are refused until the administrator supplies the next one."""
+    admin.supply_ca()
+    await rotate_authorities(admin)
+
+
 async def rotate_key(admin: Administrator) -> None:
     """Ask for a new key that encrypts Secrets."""
     admin.apply({ROTATE_ENCRYPTION_KEY_ANNOTATION: admin.new_value()})
