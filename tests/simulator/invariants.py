@@ -21,6 +21,7 @@ from simulator.model.kube import ModelNode
 from simulator.model.machine import MANIFESTS, Machine
 from simulator.model.model import Model
 from simulator.model.objects import StoredObject
+from simulator.registry_trust import broken_trust
 from simulator.simulation import Simulation
 
 OPTIONAL_STEPS = frozenset({FENCE, PREPARE_JOB, FILES_JOB, KERNEL_JOB})
@@ -106,7 +107,7 @@ def check(sim: Simulation, report: Report) -> None:
         sim.model.violate(broken)
     for claim in _false_claims(sim, report):
         sim.model.violate(claim)
-    for loss in {*lost_images(sim), *mistaken_resets(sim)}.difference(sim.model.ledger.violations):
+    for loss in {*lost_images(sim), *mistaken_resets(sim), *broken_trust(sim, report)}.difference(sim.model.ledger.violations):
         sim.model.violate(loss)
     check_versions(sim.model, report.view.state.cluster_id)
     owners: dict[str, set[str]] = {}

@@ -88,6 +88,7 @@ VALUES: Mapping[str, Sequence[Any]] = {
     "endpoint.address": ["10.0.0.200", "10.0.0.201"],
     "endpoint.loadBalancer": ["lvscare", "haproxy"],  # the model has no external one
     "endpoint.loadBalancerImage": ["sealos.hub:5000/labring/lvscare:v4.3.7"],
+    "registry.pullPort": [5443],
     "registries[].name": ["quay.io"],
     "registries[].credentialsSecretRef": [{"name": "registry"}],
     "registries[].caFrom": [{"secretKeyRef": _key("public", "authority")}],

@@ -38,6 +38,13 @@ class Distribution(StrEnum):
     COPY = "Copy"
 
 
+class Push(StrEnum):
+    """Whether the cluster's registry takes pushes."""
+
+    OPEN = "Open"
+    CLOSED = "Closed"
+
+
 class Network(ApiModel):
     """Networks of pods and Services."""
 
@@ -117,7 +124,15 @@ class Registry(ApiModel):
     """DNS name of the registry. Every host resolves it through /etc/hosts."""
 
     port: Annotated[Port, Immutable(_REGISTRY)] = 5000
-    """Port of the registry."""
+    """Port of the registry in the names of its images, and for pushes."""
+
+    pull_port: Port | None = None
+    """Port at which hosts pull over TLS, from recipe 5 of the built-in Kubernetes on. Default: 5003, or the next port that the spec does not
+    use. If you change it later, pulls fail until the hosts have followed."""
+
+    push: Push | None = None
+    """Open, the default: the login of the Secret NAME-registry can push to `port`, over plain HTTP. Closed: that port refuses every login.
+    Closed takes effect once all hosts pull over TLS."""
 
     distribution: Distribution = Distribution.SYNC
     """How the content of the images reaches the hosts. Sync: SealCluster sends the registry host only the content that it lacks, and the

@@ -159,6 +159,12 @@ class SealClusterSpec(ApiModel):
         """The health checks in force."""
         return self.health_checks or ALL_CHECKS
 
+    @property
+    def pull_port(self) -> int:
+        """The port at which hosts pull from the cluster's registry over TLS."""
+        unused = (port for port in (5003, 5004, 5005) if port not in (self.registry.port, self.endpoint.port))
+        return self.registry.pull_port or next(unused)
+
     def control_plane(self) -> tuple[Host, ...]:
         """Returns the control-plane hosts, in the order of spec.hosts."""
         return tuple(host for host in self.hosts if host.is_control_plane)

@@ -367,6 +367,7 @@ class HostFacts:
     """The address in the peer URL of etcd's static pod, also while a restore has set that aside."""
     snapshots: tuple[Snapshot, ...] = ()
     """Snapshots of etcd on this host's disk, the newest first."""
+    lacks_curl: bool = False
 
     def done(self, step: str, digest: str | None = None) -> bool:
         """True if the step's latest journal entry is ``done``, with this digest if one is given, and it was not undone since."""

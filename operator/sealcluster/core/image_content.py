@@ -66,6 +66,9 @@ FILES = (
     Item(REGISTRY_PART, "/etc/systemd/system/registry.service"),
     Item(REGISTRY_PART, "/etc/registry/registry_config.yml", "etc/registry_config.yml"),
     Item(REGISTRY_PART, "/etc/registry/registry_htpasswd"),
+    Item(REGISTRY_PART, "/etc/registry/registry_pull.yml", "etc/registry_pull.yml"),
+    Item(REGISTRY_PART, "/etc/systemd/system/registry-pull.service"),
+    Item(REGISTRY_PART, "/etc/systemd/system/registry-pull.socket"),
 )
 
 

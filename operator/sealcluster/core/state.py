@@ -39,6 +39,7 @@ _ONLY_IF_SET = frozenset(
         "awaited_removal",
         "data",
         "descriptions",
+        "first_registry_password",
         "former_rootfs",
         "keeps_images",
         "protects_hosts",
@@ -47,6 +48,7 @@ _ONLY_IF_SET = frozenset(
         "outages",
         "power_request",
         "proxy_settings",
+        "registry_tls",
         "rejoining",
         "removal_requested",
         "removed_machines",
@@ -448,6 +450,15 @@ class RanRecord(Record):
     """True while these fields replace those of the spec, for a rebuild or for the join of a third member of etcd."""
 
 
+class RegistryTls(StrEnum):
+    """How far a cluster has changed over to pulls over TLS, with a login that only reads."""
+
+    OFF = ""
+    CHANGING = "Changing"
+    """The registries serve TLS, and some hosts may still pull without it."""
+    ON = "On"
+
+
 @dataclass(frozen=True, slots=True)
 class StateRecord(Record):
     """The state record of one cluster."""
@@ -498,6 +509,10 @@ class StateRecord(Record):
     """True if `spec.rollout.localVolumes` is Acknowledge by default. Recorded like `hardened`."""
     protects_hosts: bool = False
     """True if kubelets reserve memory and CPU and delay a shutdown by default (`render.kubeadm.protection`). Recorded like `hardened`."""
+    registry_tls: str = ""
+    """A `RegistryTls`. Recorded like `hardened`, and as the cluster changes to a rootfs image with or without TLS."""
+    first_registry_password: str = field(default="", repr=False)
+    """The registry's first password, once it is replaced. It remains the salt of the add-ons' digests."""
     adopted: bool = False
     """True if another tool has made the cluster. Recorded before the first host is claimed."""
     converted: bool = False

@@ -21,6 +21,7 @@ from sealcluster.render.static_pods import HAPROXY_NAME, LVSCARE_NAME
 from sealcluster.rules.encryption import foreign_key_file
 from sealcluster.rules.load_balancer import balancer_targets
 from sealcluster.rules.preflight.network import checked_ports, join_ports, member_ports
+from sealcluster.rules.registry_tls import pull_service
 
 MAX_PROBED = 100
 """Largest number of joining hosts to which a control-plane host connects at each observation."""
@@ -136,9 +137,10 @@ def _repair_targets(known: Knowledge, host: HostView) -> list[tuple[str, int]]:
     """Return the addresses and ports of the running registries and API servers, if this host is sick and may need them after a boot."""
     if not known.state.is_treated(host.name):
         return []
-    serving = {name for name, facts in known.facts.items() if facts.units.get("registry") == "active"}
     spec = known.desired.spec
-    registries = [(_node_ip(known, other), int(spec.registry.port)) for other in spec.hosts if other.name in serving]
+    unit, port = pull_service(spec, known.state)
+    serving = {name for name, facts in known.facts.items() if facts.units.get(unit) == "active"}
+    registries = [(_node_ip(known, other), port) for other in spec.hosts if other.name in serving]
     ready = known.cluster.ready_control_plane
     return registries + [(_node_ip(known, other), int(spec.endpoint.port)) for other in spec.hosts if other.name in ready]
 

@@ -18,7 +18,7 @@ from sealcluster.core.images import VERSION
 from sealcluster.core.journal_steps import INIT_JOB, INIT_SCRIPT, JOIN_JOB
 from sealcluster.core.key_files import ENCRYPTION_FILE, OWN_FILES, SERVICE_ACCOUNT_FILES
 from sealcluster.core.ports import PKI
-from sealcluster.core.state import UNKNOWN_MACHINE, GuestRecord, InitRecord, InventoryEntry, RotationRecord, StateRecord
+from sealcluster.core.state import UNKNOWN_MACHINE, GuestRecord, InitRecord, InventoryEntry, RegistryTls, RotationRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.keys_of_hosts import Files, Succeeds, with_keys_of_hosts
 from sealcluster.rules.distribute_registry import REGISTRY_JOB
@@ -60,7 +60,9 @@ def keys_in(files: Files, password: str, succeeds: Succeeds) -> PKI:
 
 
 def password_files(facts: HostFacts) -> list[str]:
-    """Returns the rendered files that may have the registry's password. In sealos' format, `etc/registry.yml` does."""
+    """Returns the files that may have the registry's password. In sealos' format, `etc/registry.yml` does."""
+    if paths.REGISTRY_PASSWORD in facts.files:
+        return [paths.REGISTRY_PASSWORD]
     rendered = (path for path in facts.files if _ROOTFS.match(path) and path.split() == [path])
     return sorted(rendered, key=lambda path: (not path.endswith("/etc/registry.yml"), path))[:MAX_READ]
 
@@ -98,12 +100,20 @@ def rebuilt_state(name: str, spec: SealClusterSpec, hosts: Mapping[str, HostView
         accepted=spec.dump(),
         hardened=bool(pki.encryption) and not spec.adopt,
         protects_hosts=any(facts.has_protection_mark for facts in (source, *ours.values())),
+        registry_tls=_registry_tls(source, ours.values()),
         adopted=bool(spec.adopt),
         converted=converted,
         pki_created=True,
         rotation=RotationRecord("imported", running=True) if rotating(pki) else RotationRecord(),
         generation=str(newest) if confirmed else "",
     )
+
+
+def _registry_tls(source: HostFacts, hosts: Iterable[HostFacts]) -> str:
+    """Returns how far the cluster has changed over to TLS. Registries get their list of writers only at the end."""
+    if paths.REGISTRY_CA not in source.files:
+        return RegistryTls.OFF
+    return RegistryTls.ON if any(paths.REGISTRY_WRITERS in facts.files for facts in hosts) else RegistryTls.CHANGING
 
 
 def mismatches(view: ClusterView) -> list[str]:

@@ -9,10 +9,12 @@ from typing import Any, cast
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.api.registries import Place
+from sealcluster.core.authorities import keys
 from sealcluster.core.errors import SealError
 from sealcluster.core.masking import SecretMask, is_ordinary, logins_in_urls
 from sealcluster.core.ops import secret_values
 from sealcluster.core.ports import PKI, Credentials, Management, PullAuth
+from sealcluster.pki.registry import pull_login
 from sealcluster.readers import user_text, yaml_reader
 
 log = logging.getLogger("sealcluster.engine")
@@ -65,6 +67,8 @@ class LearningReader:
         pki = await self._management.load_pki()
         if pki is not None:
             self._mask.learn((pki.registry_password, *_values(_ENCRYPTION_KEY, pki.encryption)))
+            for user, password in map(pull_login, keys(pki.ca)):
+                self._mask.learn((password, f"{user}:{password}"))
         return pki
 
     async def text(self, kind: str, reference: str, key: str) -> str:

@@ -153,6 +153,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         node_ipv6=host_records.node_ipv6(texts.get("kubelet-flags", "")),
         kubelet_flags=host_records.kubelet_flags(texts.get("kubelet-flags", "")),
         kubelet_patch=texts.get("kubelet-patch", "").strip()[:MAX_KUBELET_SETTINGS],
+        lacks_curl="no-curl" in raw,
         has_protection_mark="protects-hosts" in raw,
         kubelet_capacity=texts.get("kubelet-capacity", "").strip()[:MAX_KUBELET_SETTINGS],
         fence=host_records.fence(texts.get("fence", "")),

@@ -39,6 +39,7 @@ from sealcluster.phases.prune_registry import PruneFormerImages
 from sealcluster.phases.pull_container_images import PullContainerImages
 from sealcluster.phases.pull_images import PullClusterImages
 from sealcluster.phases.registries import Registries
+from sealcluster.phases.registry_access import RegistryAccess
 from sealcluster.phases.remove_hosts import RemoveHosts
 from sealcluster.phases.repair_hosts import RepairHosts
 from sealcluster.phases.replace_authorities import ReplaceAuthorities
@@ -54,6 +55,7 @@ PHASES: tuple[Phase, ...] = (
     CertificateAuthorities(),
     ClaimHosts(),
     Firewall(),
+    RegistryAccess(),
     DistributeRootfs(),
     DistributeRegistry(),
     KeepImages(),

@@ -18,6 +18,7 @@ from sealcluster.rules.distribute_rootfs import registry_serves, rootfs_ready
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.init_control_plane import init_digest
 from sealcluster.rules.join import must_reset
+from sealcluster.rules.registry_access import reason_to_await_access
 
 RUN = ActionType("run", "run the {subject} script", Stops.NOTHING)
 
@@ -85,7 +86,7 @@ def _wait_before_script(view: ClusterView, host: HostView, script: str) -> Wait 
         return waits.for_person("a registry host")
     if not registry_serves(view, registry) or not tree_ready(view, registry):
         return waits.registry(registry.name)
-    return None
+    return reason_to_await_access(view, host)
 
 
 def _awaits_reset(view: ClusterView, host: HostView) -> bool:

@@ -8,6 +8,7 @@ once they have all of it: until then, clients go on to the next address.
 """
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.core import paths
@@ -16,13 +17,13 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import image_set
 from sealcluster.core.journal_steps import CLAIM_JOB
-from sealcluster.core.ops import CommitRegistry, FetchParts, Job, PrepareRegistry, RunScript
+from sealcluster.core.ops import CommitRegistry, Job, PrepareRegistry, RunScript
 from sealcluster.core.permits import CLUSTER_WORK, UPKEEP, Input, Permit
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
+from sealcluster.core.state import RegistryTls
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
-from sealcluster.render.htpasswd import htpasswd
 from sealcluster.rules import waits
 from sealcluster.rules.distribute_registry import COPY_JOB, PARTS_JOB, REGISTRY_JOB, TREE_JOB, has_lost_content, tree_ready
 from sealcluster.rules.distribute_rootfs import (
@@ -34,11 +35,13 @@ from sealcluster.rules.distribute_rootfs import (
     registry_serves,
     rootfs_ready,
 )
-from sealcluster.rules.environment import host_env, registry_user
+from sealcluster.rules.environment import host_env
 from sealcluster.rules.host_removal import LOST_AFTER_FAILURES
 from sealcluster.rules.names import running_job
 from sealcluster.rules.pull_container_images import pulled
+from sealcluster.rules.registry_access import can_download, download, reason_to_await_access, writers
 from sealcluster.rules.registry_copies import reason_to_postpone_copy
+from sealcluster.rules.registry_tls import image_has_tls, pull_service, tls_stage
 
 SEND = ActionType("send", "send images", Stops.NOTHING)
 START = ActionType("start", "start the registry", Stops.NOTHING)
@@ -88,7 +91,9 @@ class DistributeRegistry(Phase):
         if not _has_registry_files(view, host):
             return Action(self.name, START, host.name, why="it does not serve", waiting_for=waits.ITS_ROOTFS)
         if not _registry_started(view, host):
-            return Action(self.name, START, host.name, why="it does not serve", job=REGISTRY_JOB)
+            return Action(
+                self.name, START, host.name, why="it does not serve", waiting_for=_wait_before_start(view, host), job=REGISTRY_JOB
+            )
         offers_parts = host.done(PARTS_JOB, parts_digest(view, host))
         if not offers_parts and len(view.desired) > 1:
             waiting_for = None if registry_serves(view, host) else waits.for_health("the registry to answer", host.name)
@@ -151,13 +156,13 @@ class DistributeRegistry(Phase):
         env = host_env(view, host)
         root = paths.rootfs(view.name)
         former_htpasswd = ""
-        if view.state.adopted:
+        if view.state.adopted and tls_stage(view) != RegistryTls.ON:  # sealos gave its login to every worker
             former_htpasswd = f"{env.get('registryConfig', '/etc/registry')}/registry_htpasswd"
         prepare = PrepareRegistry(
             data=env.get("registryData", "/var/lib/registry"),
             tree=paths.registry_tree(view.name),
             htpasswd_path=f"{root}/etc/registry_htpasswd",
-            htpasswd=htpasswd(registry_user(view), view.registry_password),
+            htpasswd=writers(view),
             former_htpasswd=former_htpasswd,
         )
         identity = _registry_digest(view, host)
@@ -203,12 +208,12 @@ class DistributeRegistry(Phase):
         blobs = tuple(places)
         missing = tuple(sorted(await context.executor.missing(host.name, blobs, paths.registry_tree(view.name))))
         is_incomplete = bool(missing) and not host.running(TREE_JOB, identity)  # a running commit moves the blobs
-        if DistributeRegistry.key(host.name, COPY) in view.failures:  # the source may have a damaged blob, which this way is passed over
+        has_failed = DistributeRegistry.key(host.name, COPY) in view.failures  # the source may have a damaged blob
+        if has_failed or not can_download(view, host):
             await context.executor.send(host.name, missing, context.progress)
         if not commit or is_incomplete:
-            server = f"{_complete_registries(view)[0].node_ip}:{view.spec.registry.port}"
             missing_places = tuple(places[blob] for blob in missing)
-            op = FetchParts(server, "", missing, registry_user(view), view.registry_password, missing_places)
+            op = replace(download(view, host, _complete_registries(view)[0], "", missing), places=missing_places)
             job = Job(COPY_JOB, identity, op, timeout=3600)
             await context.executor.run(host.name, job, reason=Reason.REGISTRY_FAILED)
         if commit:
@@ -247,6 +252,11 @@ def _registry_started(view: ClusterView, host: HostView) -> bool:
     if is_outdated:
         return host.done(REGISTRY_JOB)
     return host.done(REGISTRY_JOB, _registry_digest(view, host))
+
+
+def _wait_before_start(view: ClusterView, host: HostView) -> Wait | None:
+    """Return the wait for the keys of a registry that has never run. A later start may be what lets the host use them."""
+    return reason_to_await_access(view, host) if host.last_run(REGISTRY_JOB) is None else None
 
 
 def _wait_before_filling(view: ClusterView, host: HostView) -> Wait | None:
@@ -295,7 +305,7 @@ def _why_not_serving(view: ClusterView, host: HostView) -> str:
     if has_lost_content(view, host):
         return f"the registry on {host.name} has lost its content"
     if tree_ready(view, host) and host.done(REGISTRY_JOB):
-        error = host.facts.unit_errors.get("registry")
+        error = host.facts.unit_errors.get(pull_service(view.spec, view.state)[0])
         return f"the registry on {host.name} does not listen{f': {error}' if error else ''}"
     return f"the registry on {host.name} is not filled yet"
 
@@ -375,7 +385,15 @@ def _next_step_of_copy(view: ClusterView, host: HostView, sources: list[HostView
         return None
     # Only the first start is housekeeping. The restart with new files belongs to the host's update.
     is_first_start = not host.done(REGISTRY_JOB)
-    return Action(phase, START, host.name, why="it does not serve", job=REGISTRY_JOB, housekeeping=is_first_start)
+    return Action(
+        phase,
+        START,
+        host.name,
+        why="it does not serve",
+        waiting_for=_wait_before_start(view, host),
+        job=REGISTRY_JOB,
+        housekeeping=is_first_start,
+    )
 
 
 def _commit_job(view: ClusterView, blobs: tuple[str, ...]) -> Job:
@@ -401,5 +419,7 @@ def _registry_digest(view: ClusterView, host: HostView) -> str:
     """Return the digest of what the registry is started with: the rootfs image, its script and its settings."""
     env = host_env(view, host)
     rootfs_images = [image.digest for image in image_set(view.images_for(host)) if image.type == "rootfs"]
-    keys = ("registryData", "registryConfig", "registryDomain", "registryPort", "registryPassword")
+    keys = ["registryData", "registryConfig", "registryDomain", "registryPort"]
+    if not image_has_tls(view):  # otherwise a new password needs no new start
+        keys.append("registryPassword")
     return digest(*rootfs_images, _start_script(view, host), *(env.get(key, "") for key in keys))

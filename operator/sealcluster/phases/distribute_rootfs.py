@@ -18,7 +18,7 @@ from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB
 from sealcluster.core.objects import short_list
-from sealcluster.core.ops import ExchangeParts, FetchParts, File, InstallRootfs, Job, OfferParts, Pieces, PrepareUpdate, PutFiles
+from sealcluster.core.ops import ExchangeParts, File, InstallRootfs, Job, OfferParts, Pieces, PrepareUpdate, PutFiles
 from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
@@ -42,11 +42,11 @@ from sealcluster.rules.distribute_rootfs import (
     rootfs_digest,
     rootfs_ready,
 )
-from sealcluster.rules.environment import registry_user
 from sealcluster.rules.etcd.versions import etcd_repository, needed_patch
 from sealcluster.rules.firewall import after_opening
 from sealcluster.rules.kept_images import keeps_images
 from sealcluster.rules.kubernetes_versions import kubeadm_parts, next_intermediate
+from sealcluster.rules.registry_access import can_download, download
 from sealcluster.rules.rollout.update_queue import next_in_line
 from sealcluster.rules.rootfs_files import rootfs_files
 
@@ -144,7 +144,7 @@ class DistributeRootfs(Phase):
 
     def _can_download(self, view: ClusterView, host: HostView, registry: HostView) -> bool:
         """Return True if the host is to download its parts from the registry. Otherwise they are sent over SSH."""
-        if str(view.spec.registry.distribution) != "Sync":
+        if str(view.spec.registry.distribution) != "Sync" or not can_download(view, host):
             return False
         if host.name == registry.name or view.failing(registry):
             return False
@@ -239,8 +239,7 @@ def _registry_offers_parts(view: ClusterView, host: HostView, registry: HostView
 def _fetch_job(view: ClusterView, host: HostView, parts: tuple[str, ...]) -> Job:
     """Return the job with which a host downloads these parts from the registry."""
     assert view.registry is not None
-    server = f"{view.registry.node_ip}:{view.spec.registry.port}"
-    op = FetchParts(server, PARTS_REPOSITORY, parts, registry_user(view), view.registry_password)
+    op = download(view, host, view.registry, PARTS_REPOSITORY, parts)
     return Job(FETCH_JOB, parts_digest(view, host), op, timeout=1200)
 
 

@@ -33,6 +33,7 @@ from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs
 from sealcluster.rules.kubelet_settings import kubelet_patches, patched_node_inputs
 from sealcluster.rules.names import running_job
 from sealcluster.rules.pull_container_images import pulled_or_failed
+from sealcluster.rules.registry_tls import tls_stage
 
 KUBEADM_INIT = ActionType("init", "initialise the control plane", Stops.NOTHING)
 RECORD = ActionType("record", "record the new cluster", Stops.NOTHING)
@@ -176,6 +177,7 @@ class InitControlPlane(Phase):
                 hardened=bool(view.pki and view.pki.encryption),  # an earlier release created no encryption keys
                 balanced=True,
                 redundant=view.redundant,
+                registry_tls=tls_stage(view),
                 safeguards=True,
                 guards_volumes=state.guards_volumes or not state.rebuild,
                 protects_hosts=state.protects_hosts or not state.rebuild,

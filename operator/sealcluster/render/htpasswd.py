@@ -1,12 +1,18 @@
-"""Creates the registry's password file."""
+"""Creates the registry's password files."""
+
+import hashlib
+from functools import lru_cache
 
 import bcrypt
 
 COST = 4
-"""bcrypt's lowest cost factor. The registry hashes the password for every request, and a higher cost would protect nothing: the hosts that could
-read this file have the password itself in their container runtime's configuration."""
+"""bcrypt's lowest cost factor. The registry hashes the password for every request, and our random passwords are too long to guess at any cost."""
+NOBODY = "# spec.registry.push is Closed\n"
+"""A file without users. In place of a missing file, the registry would make up a user."""
 
 
+@lru_cache(maxsize=1024)
 def htpasswd(user: str, password: str) -> str:
-    """Return one ``user:bcrypt`` line, with a new salt each time."""
-    return f"{user}:{bcrypt.hashpw(password.encode(), bcrypt.gensalt(COST)).decode()}\n"
+    """Return one ``user:bcrypt`` line. The salt follows from the login, so that a host's file can be compared."""
+    salt = hashlib.sha256(f"htpasswd {user}:{password}".encode()).hexdigest()[:21]
+    return f"{user}:{bcrypt.hashpw(password.encode(), f'$2b${COST:02}${salt}.'.encode()).decode()}\n"

@@ -11,6 +11,7 @@ from sealcluster.core.journal_steps import ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB
 from sealcluster.core.ops import Job, PrepareUpdate
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.load_balancer import EXTERNAL, balancer, balancer_image
+from sealcluster.rules.registry_tls import serves_tls, tls_stage
 from sealcluster.rules.rootfs_files import files_digest, rootfs_files
 
 PARTS_REPOSITORY = "sealcluster/parts"
@@ -99,6 +100,8 @@ def registry_serves(view: ClusterView, registry: HostView) -> bool:
     """Return True if the registry on this host was installed and listens."""
     if registry.facts is None:
         return False
+    if tls_stage(view):
+        return registry.done("registry") and serves_tls(view, registry)
     return registry.done("registry") and view.spec.registry.port in registry.facts.listening
 
 

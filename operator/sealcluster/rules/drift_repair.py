@@ -20,11 +20,12 @@ from sealcluster.rules.etcd.restore import must_resume
 from sealcluster.rules.hosts_file import HOSTS_JOB, entries_known, hosts_block, hosts_entries, hosts_file_written
 from sealcluster.rules.image_drift import KEPT, REPAIRED, image_drift
 from sealcluster.rules.names import digest_of, running_job
+from sealcluster.rules.registry_tls import ACCESS_JOB, was_given
 from sealcluster.rules.rootfs_files import rootfs_files
 
 REWRITE_JOB = "rewrite-files"
 
-UNITS = ("containerd", "image-cri-shim", "registry", "kubelet")
+UNITS = ("containerd", "image-cri-shim", "registry", paths.PULL_UNIT, "kubelet")
 """The systemd units that must run, in the order in which they need each other."""
 STOPPED = ("inactive", "failed")
 COPIES = "/var/lib/sealcluster/manifests"
@@ -131,6 +132,9 @@ def stopped_units(view: ClusterView, host: HostView) -> tuple[str, ...]:
     required = list(UNITS)
     if not view.has_registry(host) or running_job(host, REGISTRY_JOB):  # that job installs the unit, and then starts it
         required.remove("registry")
+    has_key_in_use = was_given(host, paths.REGISTRY_KEY) and host.done(ACCESS_JOB)
+    if "registry" not in required or not has_key_in_use:
+        required.remove(paths.PULL_UNIT)
     return tuple(unit for unit in required if host.facts.units.get(unit) in STOPPED)
 
 

@@ -10,6 +10,7 @@ from sealcluster.api.roles import SEALOS_ROLES
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo, image_set
 from sealcluster.core.view import ClusterView
+from sealcluster.rules.registry_tls import image_has_tls, tls_stage
 
 RESERVED_PREFIX = "SEALOS_SYS_"
 """Prefix of variables that only images and SealCluster set. The `env` of the cluster and of hosts cannot."""
@@ -24,12 +25,20 @@ def registry_user(view: ClusterView) -> str:
 
 
 def host_env(view: ClusterView, host: HostView) -> dict[str, str]:
-    """Return the variables for the templates and scripts of rootfs and patch images on this host."""
+    """Return the variables for the templates and scripts of rootfs and patch images on this host.
+
+    A worker that pulls over TLS does not get the registry's password, because that can push.
+    """
     env: dict[str, str] = {}
     for image in image_set(view.desired_images(host)):
         env.update(image.env)
         env.update(entry_env(view, image))
-    return {**env, **_user_env(view, host), **_system_env(view, host)}
+    env |= {**_user_env(view, host), **_system_env(view, host)}
+    if image_has_tls(view):
+        env["SEALOS_SYS_REGISTRY_TLS"] = "on" if tls_stage(view) else "pending"
+    if tls_stage(view) and not host.is_control_plane:
+        env["registryPassword"] = ""
+    return env
 
 
 def application_env(view: ClusterView, host: HostView, image: ImageInfo) -> dict[str, str]:

@@ -15,6 +15,7 @@ from sealcluster.core.symptoms import KUBELET, RUNTIME, Part, Symptom
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.diagnosis import has_wrong_clock
 from sealcluster.rules.disruption import reason_to_keep_quorum
+from sealcluster.rules.registry_tls import pull_service
 
 CONFIRMED = 60.0
 """Seconds for which a host must have failed its tests before each step. The last test may be as old."""
@@ -132,5 +133,6 @@ def _doubts_about_api(view: ClusterView, host: HostView, facts: HostFacts) -> It
 def reaches_a_registry(view: ClusterView, host: HostView) -> bool:
     """Return True if this very host has connected to a filled registry of the cluster at its last observation."""
     answers = host.facts.answers if host.facts else frozenset()
-    reached = (each.facts for each in (*view.registry_hosts, *view.registry_copies) if (each.node_ip, view.spec.registry.port) in answers)
-    return any(facts is not None and facts.units.get("registry") == "active" and not facts.registry_empty for facts in reached)
+    unit, port = pull_service(view.spec, view.state)
+    reached = (each.facts for each in (*view.registry_hosts, *view.registry_copies) if (each.node_ip, port) in answers)
+    return any(facts is not None and facts.units.get(unit) == "active" and not facts.registry_empty for facts in reached)

@@ -16,6 +16,7 @@ from sealcluster.rules.kubelet_settings import kubelet_warnings
 from sealcluster.rules.local_volumes import volume_warnings
 from sealcluster.rules.lost_claims import lost_claims
 from sealcluster.rules.power.messages import power_warnings
+from sealcluster.rules.registry_access import registry_warnings
 from sealcluster.rules.repair_halt import halt_warnings
 from sealcluster.rules.rollout.flag_check import unchecked_flags
 from sealcluster.rules.rollout.removed_apis import removed_apis
@@ -55,6 +56,7 @@ def _warnings(view: ClusterView) -> Iterator[str]:
             "remove that cause, or set spec.healthChecks.services to false"
         )
     yield from custom_ca_warnings(view)
+    yield from registry_warnings(view)
     yield from copy_warnings(view)
     yield from volume_warnings(view)
     yield from value_warnings(view)

@@ -13,11 +13,15 @@ from functools import lru_cache
 from sealcluster.core.add_ons import ADD_ON
 from sealcluster.core.builtin import BUILT_FROM, RECIPE, Input, built_from
 from sealcluster.core.images import ImageInfo, Part, RegistryTree
+from sealcluster.images.builtin.recipe import load_recipe
 from sealcluster.images.manifest import MANIFEST_TYPES
+from sealcluster.rules.registry_tls import LABEL
 from simulator.model.content_ops import KUBEADM_IMAGES
 from simulator.model.registry import container_image, container_layer
+from simulator.model.registry_access import HOSTS_SCRIPT
 
 VERSION = "v1.34.4"
+TLS_RECIPE = 5
 HAPROXY = "docker.io/library/haproxy:3.0"
 LVSCARE = "sealos.hub:5000/labring/lvscare:v4.3.7"
 
@@ -148,9 +152,24 @@ def rootfs(ref: str, arch: str = "amd64", version: str = VERSION, etcd: tuple[st
     return Built(info, content)
 
 
+def _with_logins(built: Built, *, has_tls: bool) -> Built:
+    """The same rootfs image with scripts that give containerd its login, as the recipes with and without TLS do."""
+    way = "tls" if has_tls else "plain"
+    scripts = {**SCRIPTS, **{path: f"{SCRIPTS[path].strip()} {way}\n" for path in ("scripts/init-registry.sh", "scripts/init-cri.sh")}}
+    info, content = built.info, dict(built.content)
+    if has_tls:
+        scripts[HOSTS_SCRIPT] = "true\n"
+        template = load_recipe(TLS_RECIPE).paths["etc/registry.yml.tmpl"].read_text()
+        info = replace(info, labels={**info.labels, LABEL: "true"}, templates={"etc/model.conf.tmpl": template})
+    part = _part("scripts", {path: text.encode() for path, text in scripts.items()}, content)
+    return Built(replace(info, parts=(*info.parts[:-1], part)), content)
+
+
 def built_in(ref: str, arch: str, recipe: int, haproxy: str) -> Built:
     """The built-in Kubernetes. Its digest depends on the recipe, and on the digest of the one input that upstream publishes again."""
     built = rootfs(ref, arch, ref.partition(":")[2])
+    if recipe >= TLS_RECIPE - 1:
+        built = _with_logins(built, has_tls=recipe >= TLS_RECIPE)
     listed = built_from([Input("library/haproxy", "3.0", HAPROXY, haproxy)])
     digest = "sha256:" + hashlib.sha256(f"{built.info.digest} {recipe} {haproxy}".encode()).hexdigest()
     labels = {**built.info.labels, RECIPE: str(recipe)}

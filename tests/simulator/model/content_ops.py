@@ -28,7 +28,7 @@ from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import Machine, Offers
 from simulator.model.model import Model
 from simulator.model.registry import Tree, container_layer
-from simulator.model.shell import MIRRORS
+from simulator.model.registry_access import MIRRORS, Client, client_in, listens, refusal
 
 KUBEADM_IMAGES = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "etcd", "coredns", "pause")
 WORKER_IMAGES = ("kube-proxy", "pause")
@@ -97,7 +97,9 @@ async def fetch_parts(run: Execution, op: FetchParts) -> None:
         await run.spend(1.0 / max(len(op.digests), 1))
         if digest in run.machine.store:
             continue
-        tree = _registry(run, name, int(port), op.username, op.password)
+        if op.authority and run.machine.lacks_curl:
+            raise Failed(1, "curl: not found")
+        tree = _registry(run, name, Client(int(port), (op.username, op.password), op.authority or None))
         named = f"sha256:{digest}" in tree.links.values() and digest in tree.blobs
         if not (named if op.places else digest in tree.repositories.get(op.repository, ())):
             raise Failed(1, f"GET /v2/{op.repository}/blobs/sha256:{digest[:12]}: 404 blob unknown")
@@ -160,16 +162,16 @@ def _source(run: Execution, offer: OfferParts, address: str) -> Machine | None:
     return source
 
 
-def _registry(run: Execution, name: str, port: int, username: str, password: str) -> Tree:
-    network = run.model.network
+def _registry(run: Execution, name: str, client: Client) -> Tree:
+    network, port = run.model.network, client.port
     address = network.resolve(run.machine, name)
     server: Machine | None = network.target(run.machine, address) if address is not None else None
-    if server is None or not server.units.active("registry") or port != server.registry.port:
+    if server is None or not listens(server, port):
         raise Failed(1, f"wget: can't connect to remote host ({name}:{port}): Connection refused")
     if server is not run.machine and not server.admits(run.machine.address, port):
         raise Failed(1, f"wget: can't connect to remote host ({name}:{port}): No route to host")
-    if not server.registry.admits(username, password):
-        raise Failed(1, "wget: server returned error: HTTP/1.1 401 Unauthorized")
+    if complaint := refusal(server, client):
+        raise Failed(1, f"wget: server returned error: {complaint}")
     return server.registry.served() or Tree()
 
 
@@ -322,11 +324,14 @@ def _mirror(model: Model, machine: Machine) -> Tree:
     if not mirrors:
         raise Failed(1, "crictl: no mirror is configured")
     name, _, port = mirrors[0].rpartition(":")
+    client = client_in(machine, f"{MIRRORS}/{mirrors[0]}/hosts.toml", name) or Client(int(port))
     network = model.network
     for address in etc_hosts.addresses(machine.hosts_text, name):
         server = network.target(machine, address)
-        if server is None or network.closes(machine, server, int(port)):
+        if server is None or network.closes(machine, server, client.port):
             continue
-        if server.units.active("registry") and int(port) == server.registry.port:
+        if listens(server, client.port):
+            if complaint := refusal(server, client):
+                raise Failed(1, f"crictl: {complaint}")
             return server.registry.served() or Tree()  # the first that answers decides, also if it lacks the image
     raise Failed(1, f"crictl: dial tcp {name}:{port}: connect: connection refused")

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 
 from sealcluster.core.images import version_numbers
-from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
+from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT, PULL_UNIT
 from simulator.model import certificate_texts, etcd_tuning, expiry
 from simulator.model.etcd import EtcdCluster, Member
 from simulator.model.kube import NODE_GRACE, ModelKube, ModelNode
@@ -233,6 +233,8 @@ class ControlPlanes:
             ports.add(10256)
         if machine.units.active("registry"):
             ports |= {machine.registry.port, DEBUG_PORT}
+        if machine.units.active(PULL_UNIT):
+            ports.add(machine.registry.pull_port)
         if kube is not None and self.pods.answers(machine, "kube-apiserver.yaml", now):
             ports.add(kube.port)
         if self.pods.answers(machine, "etcd.yaml", now):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import hashlib
+from collections.abc import Mapping
 
 from sealcluster.core.facts import Owner
 from sealcluster.core.key_files import ENCRYPTION_FILE
@@ -27,8 +28,9 @@ from sealcluster.core.ops import (
     WriteBalancer,
     WriteHosts,
     WriteRegistries,
+    WriteRegistryAccess,
 )
-from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
+from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT, PULL_UNIT, REGISTRY_KEY, REGISTRY_LOGIN, REGISTRY_WRITERS
 from simulator.model import certificate_texts, configs, etc_hosts, foreign, kubeadm
 from simulator.model.content_ops import read_parts, unpack
 from simulator.model.etcd import EtcdRefused
@@ -36,8 +38,10 @@ from simulator.model.etcd_ops import require_equal_voters
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.kube import CONTROL_PLANE_TAINT
 from simulator.model.machine import MANIFESTS, PKI
+from simulator.model.registry_access import HOSTS_SCRIPT, point_containerd, serve
 from simulator.model.restart_ops import RESTARTING, leave
 from simulator.model.shell import bash
+from simulator.model.units import Unit
 
 
 @simulates(Claim, seconds=(0.05, 0.3))
@@ -79,6 +83,7 @@ async def hold_address(run: Execution, op: HoldAddress) -> None:
 @simulates(RunScript, seconds=(0.5, 8.0))
 async def run_script(run: Execution, op: RunScript) -> None:
     """Run ``bash <text>``, as sealos does."""
+    _judge_environment(run, op.env)
     if op.joined:
         run.machine.units.stop("kubelet", run.now)
     await run.spend(0.6)
@@ -121,9 +126,41 @@ async def write_registries(run: Execution, op: WriteRegistries) -> None:
     await put_files(run, op)
 
 
+@simulates(WriteRegistryAccess, seconds=(0.05, 1.0))
+async def write_registry_access(run: Execution, op: WriteRegistryAccess) -> None:
+    """Write the registry's keys and logins, and put them to use."""
+    machine, network = run.machine, run.model.network
+    for target in op.must_reach:
+        address, _, port = target.partition(":")
+        server = network.target(machine, address)
+        if server is None or network.closes(machine, server, int(port)):
+            raise Failed(1, f"this host cannot connect to {target}, and pulls without TLS until it can")
+    await put_files(run, PutFiles(op.files, op.remove))
+    if op.config and machine.files.exists(REGISTRY_WRITERS):
+        machine.registry.htpasswd = machine.files.text(REGISTRY_WRITERS)
+    if PULL_UNIT in machine.units.table and not machine.files.exists(REGISTRY_KEY):
+        machine.units.table[PULL_UNIT] = Unit()
+    if machine.files.exists(f"{op.root}/{HOSTS_SCRIPT}"):
+        serve(run)
+        if "containerd" in machine.units.table:
+            point_containerd(machine, op.server, {})
+
+
+def _judge_environment(run: Execution, env: Mapping[str, str]) -> None:
+    """Record a violation if a script gets a login that pushes, on a worker that pulls over TLS and will go on doing so."""
+    files = run.machine.files
+    if "node" not in env.get("SEALOS_SYS_RUN_MODE", "") or not files.exists(REGISTRY_LOGIN):
+        return
+    registries = [machine.registry for machine in run.model.machines.values() if machine.registry.htpasswd]
+    pushes = any(registry.admits(env["registryUsername"], env.get("registryPassword", "")) for registry in registries)
+    if pushes and env.get("SEALOS_SYS_REGISTRY_TLS") == "on":
+        run.model.violate(f"a script on the worker {run.machine.name} gets a login that can push")
+
+
 @simulates(RunCommands, seconds=(1.0, 15.0))
 async def run_commands(run: Execution, op: RunCommands) -> None:
     """Unpack an application image and run its commands. Stops at the first one that fails."""
+    _judge_environment(run, op.env)
     if op.fresh:
         run.machine.files.remove(op.workdir)
     for content in read_parts(run, op.parts):

@@ -120,6 +120,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         pod_network_failure=refusals.get("network") or refusals.get("pod", ""),
         unwritable=tuple(path for path in DATA_DIRECTORIES if path in hardware.read_only),
         mounts=data_disks.observe(machine, query.registry),
+        lacks_curl=machine.lacks_curl,
         registry_empty=bool(query.registry) and _lacks_images(machine, query.registry),
         pod_crashes=_pod_crashes(model, machine, query),
         damaged_manifests=machine.damaged_manifests() if query.static_pods else frozenset(),

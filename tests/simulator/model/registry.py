@@ -145,6 +145,9 @@ class Registry:
     """Path to which the data directory links."""
     htpasswd: str = ""
     port: int = 5000
+    pull_port: int = 0
+    certificates: str = ""
+    """The port and the certificates with which the read-only registry was started."""
 
     def served(self) -> Tree | None:
         """The tree that the server serves."""
@@ -152,13 +155,13 @@ class Registry:
 
     def admits(self, username: str, password: str) -> bool:
         """True if basic authentication succeeds. Without a password file, everybody may read."""
-        if not self.htpasswd:
-            return True
-        for line in self.htpasswd.splitlines():
-            user, _, hashed = line.strip().partition(":")
-            if user == username and _matches(password, hashed):
-                return True
-        return False
+        return not self.htpasswd or is_listed(self.htpasswd, username, password)
+
+
+def is_listed(htpasswd: str, username: str, password: str) -> bool:
+    """True if this password file has the login."""
+    entries = (line.strip().partition(":") for line in htpasswd.splitlines())
+    return any(user == username and _matches(password, hashed) for user, _, hashed in entries)
 
 
 @lru_cache(maxsize=256)

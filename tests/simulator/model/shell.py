@@ -13,10 +13,11 @@ import re
 import shlex
 from collections.abc import Awaitable, Callable, Mapping
 
+from sealcluster.core.paths import PULL_UNIT
 from simulator.model import helm
 from simulator.model.execution import Execution, Failed
+from simulator.model.registry_access import MIRRORS, point_containerd, serve
 
-MIRRORS = "/etc/containerd/certs.d"
 BINARIES = ("kubeadm", "kubelet", "kubectl")
 Program = Callable[[Execution, list[str], Mapping[str, str]], Awaitable[None]]
 
@@ -117,11 +118,17 @@ async def _install_registry(run: Execution, words: list[str], env: Mapping[str, 
         raise Failed(1, "registry: no data directory")
     run.machine.units.install("registry")
     run.machine.units.start("registry", run.now)
+    if "tls" in words:
+        run.machine.units.install(PULL_UNIT)
+        serve(run)
 
 
 async def _install_containerd(run: Execution, words: list[str], env: Mapping[str, str]) -> None:
     domain, port = env.get("registryDomain", "sealos.hub"), env.get("registryPort", "5000")
-    run.machine.files.write(f"{MIRRORS}/{domain}:{port}/hosts.toml", f'server = "http://{domain}:{port}"\n'.encode())
+    if words:
+        point_containerd(run.machine, f"{domain}:{port}", env, knows_tls="tls" in words)
+    else:
+        run.machine.files.write(f"{MIRRORS}/{domain}:{port}/hosts.toml", f'server = "http://{domain}:{port}"\n'.encode())
     run.machine.units.install("containerd")
     run.machine.units.start("containerd", run.now)
 
@@ -138,6 +145,7 @@ async def _install_kubelet(run: Execution, words: list[str], env: Mapping[str, s
 
 async def _remove_registry(run: Execution, words: list[str], env: Mapping[str, str]) -> None:
     run.machine.units.remove("registry")
+    run.machine.units.remove(PULL_UNIT)
 
 
 async def _remove_containerd(run: Execution, words: list[str], env: Mapping[str, str]) -> None:

@@ -10,27 +10,39 @@ from sealcluster.images.builtin.recipe import load_recipe, revisions
 
 pytestmark = pytest.mark.parametrize("revision", revisions())
 
-PLACES = {"$UNITS": "/etc/systemd/system", "$config/": "/etc/registry/", "$config": "/etc/containerd/config.toml", "$2": "_default"}
-FIRST_REVISION = {"scripts/wait-for-mounts.sh": 5}
+PLACES = {
+    "$UNITS": "/etc/systemd/system",
+    "$config/": "/etc/registry/",
+    "$config": "/etc/containerd/config.toml",
+    "$2": "_default",
+    "$socket": "registry-pull.socket",
+}
+FIRST_REVISION = {
+    "scripts/wait-for-mounts.sh": 5,
+    "etc/registry_pull.yml": 5,
+    **{f"/etc/systemd/system/registry-pull.{kind}": 5 for kind in ("service", "socket")},
+}
 NOT_ALWAYS_THERE = "$drop_in"
 """It exists only while somebody's edits are in containerd's own file."""
 
 
 def installed(recipe):
     """Yields part, target, mode and source of each file that the init scripts install."""
-    text = "".join(file.read_text() for path, file in recipe.paths.items() if path.startswith("scripts/init")).replace('"', "")
+    text = "".join(
+        file.read_text() for path, file in recipe.paths.items() if path.startswith(("scripts/init", "scripts/registry-"))
+    ).replace('"', "")
     for variable, value in PLACES.items():
         text = text.replace(variable, value)
     for part, folder, target in re.findall(r"put_programs (\w+) \$ROOTFS/(\S+) (\S+)", text):
         yield part, f"{target}/*", 0o755, f"{folder}/*"
     for part, origin, target, mode in re.findall(r"\bput(?:_text)? (\w+) (?:(\S+) )?(\S+) (0[0-7]{3})\b", text):
-        if target != NOT_ALWAYS_THERE:
+        if target != NOT_ALWAYS_THERE and not target.startswith("$STATE/"):
             yield part, target, int(mode, 8), origin.removeprefix("$ROOTFS/")
 
 
 def test_the_list_has_every_file_with_its_source(revision):
     found = set(installed(load_recipe(revision)))
-    items = [item for item in FILES if revision >= FIRST_REVISION.get(item.source, 1)]
+    items = [item for item in FILES if revision >= FIRST_REVISION.get(item.source or item.target, 1)]
     assert {(part, target) for part, target, _, _ in found} == {(item.part, item.target) for item in items}
     copies = {(item.part, item.target, item.mode, item.source) for item in items if item.source and not item.source.startswith(STATE)}
     assert copies <= found

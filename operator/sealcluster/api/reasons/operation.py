@@ -24,7 +24,7 @@ OPERATION: Mapping[Reason, Entry] = {
         C.REGISTRY_AVAILABLE,
         TRANSIENT,
         "The host's container runtime could not pull an image from the cluster's registry.",
-        "Check that the container runtime is running, and that the host can reach the registry host at spec.registry.port.",
+        "Check that the container runtime is running, and that the host can reach the registry host at spec.registry.port and pullPort.",
     ),
     Reason.SCRIPT_FAILED: for_host(
         C.PREFLIGHT_PASSED,

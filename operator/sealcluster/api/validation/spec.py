@@ -107,6 +107,8 @@ def _endpoint_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
         yield FieldError("spec.registry.domain", "equals spec.endpoint.domain: choose two different names")
     if endpoint.port == registry.port:
         yield FieldError("spec.registry.port", "equals spec.endpoint.port: choose two different ports")
+    if registry.pull_port in (registry.port, endpoint.port, 2379, 2380, 2381, 5002, *range(10248, 10260)):
+        yield FieldError("spec.registry.pullPort", "is a port that the cluster uses for something else: choose another one")
     if endpoint.address == endpoint.vip:
         yield FieldError("spec.endpoint.address", "equals spec.endpoint.vip: choose an unused address in the hosts' own network")
     for name, subnet in (("podSubnet", spec.network.pod_subnet), ("serviceSubnet", spec.network.service_subnet)):

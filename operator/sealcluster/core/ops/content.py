@@ -37,22 +37,29 @@ class FetchParts(Op):
     """Download parts by digest from a registry (`GET /v2/<repository>/blobs/sha256:<hex>`), verify and store them."""
 
     server: str
-    """host:port. Plain HTTP, inside the hosts' own network."""
+    """host:port."""
     repository: str
     digests: tuple[str, ...]
     username: str = ""
     password: str = field(default="", repr=False)
     places: tuple[str, ...] = ()
     """For a copy of the registry, instead of `repository`: `<repository>/blobs` or `<repository>/manifests` for each digest."""
+    authority: str = ""
+    """The registry's CA, for which the host needs curl. Empty: plain HTTP."""
+    domain: str = ""
+    """The name in the registry's certificate."""
 
     def inputs(self) -> Inputs:
         places = self.places or (f"{self.repository}/blobs",) * len(self.digests)
-        inputs = Inputs({"server": self.server, "copying": bool(self.places)})
+        origin = f"https://{self.domain}" if self.authority else f"http://{self.server}"
+        inputs = Inputs({"server": self.server, "origin": origin, "copying": bool(self.places)}).put("in/ca", self.authority)
         inputs.put(
             "in/wanted", "".join(f"{word(digest)} {checked_path(place)}\n" for digest, place in zip(self.digests, places, strict=True))
         )
         # Print only errors, and abort connections that hang.
         config = "fail\nsilent\nshow-error\nconnect-timeout = 10\nspeed-limit = 1000\nspeed-time = 60\nretry = 2\n"
+        if self.authority:
+            config += f'cacert = "in/ca"\nconnect-to = "::{self.server}"\n'
         headers = [_ACCEPT_MANIFESTS] if self.places else []
         if self.username:
             headers.append("Authorization: Basic " + base64.b64encode(f"{self.username}:{self.password}".encode()).decode())

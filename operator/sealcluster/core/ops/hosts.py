@@ -114,6 +114,26 @@ class WriteRegistries(PutFiles):
     """Write and remove containerd's settings of registries. It refuses to replace a file that is not ours."""
 
 
+@operation(script="op_write_registry_access", repeatable=True, secrets={}, unit="registry-pull", destroys=None)
+class WriteRegistryAccess(Op):
+    """Write and remove a host's keys and logins of the cluster's registry. What the image has installed uses them at once."""
+
+    files: tuple[File, ...]
+    remove: tuple[str, ...]
+    root: str
+    server: str
+    """Domain and port, with which the names of the registry's images begin."""
+    config: str = ""
+    """Directory with the password file of the registry that takes pushes; empty if the host has none of ours."""
+    must_reach: tuple[str, ...] = ()
+    """Nothing changes unless the host can connect to each ``address:port``."""
+
+    def inputs(self) -> Inputs:
+        inputs = PutFiles(self.files, self.remove).inputs()
+        inputs.values |= {"root": self.root, "server": self.server, "config": self.config, "must_reach": " ".join(self.must_reach)}
+        return inputs
+
+
 @operation(script="op_write_balancer", repeatable=True, secrets={}, unit="kubelet", destroys=None)
 class WriteBalancer(Op):
     """Write the files of a worker's load balancer. A kubelet that is cut off from the API and does not end the former pod is restarted without it."""

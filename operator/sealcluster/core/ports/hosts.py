@@ -15,7 +15,7 @@ from sealcluster.core.inspection import HostInspection
 from sealcluster.core.needs import Installation, Needs
 from sealcluster.core.network_facts import NetworkQuery
 from sealcluster.core.ops import File, Job, JobResult
-from sealcluster.core.paths import ADDRESS_UNIT, SNAPSHOT_TIMER
+from sealcluster.core.paths import ADDRESS_UNIT, PULL_UNIT, SNAPSHOT_TIMER
 
 OnStored = Callable[[int], None]
 """Receives how many bytes of a part the host has: first before the upload, then whenever there are more."""
@@ -81,7 +81,7 @@ class HostTarget:
 class FactsQuery:
     """What to observe on a host in addition to the standard facts."""
 
-    units: tuple[str, ...] = ("kubelet", "containerd", "registry", "image-cri-shim", ADDRESS_UNIT, SNAPSHOT_TIMER)
+    units: tuple[str, ...] = ("kubelet", "containerd", "registry", "image-cri-shim", ADDRESS_UNIT, SNAPSHOT_TIMER, PULL_UNIT)
     files: tuple[str, ...] = ()
     """More files whose SHA-256 is needed. `HostFacts.files` has them with an empty `recorded`."""
     directories: tuple[str, ...] = ()

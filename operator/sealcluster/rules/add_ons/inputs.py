@@ -80,7 +80,7 @@ def wanted_add_on(view: ClusterView, name: str) -> AddOn:
     for key, value in values.items():
         inputs[f"{VALUE_PREFIX}{key}"] = json.dumps(value, sort_keys=True)
     # People who can read the inventory must not be able to try out passwords against it.
-    salt = view.registry_password
+    salt = view.state.first_registry_password or view.registry_password
     input_digests = {key: digest(salt, text)[:_SHORT_DIGEST_LENGTH] for key, text in inputs.items()}
     return AddOn(image, (*files, *value_files), charts, kustomized=KUSTOMIZATION in paths, inputs=input_digests)
 

@@ -17,6 +17,7 @@ from sealcluster.pki.leaf_certificates import service_address
 from sealcluster.rules.firewall import opening
 from sealcluster.rules.kubelet_settings import effective_setting
 from sealcluster.rules.preflight.report_line import ERROR, WARNING, Check
+from sealcluster.rules.registry_tls import image_has_tls
 
 KUBELET_PORT = 10250
 CONTROL_PLANE_PORTS = (2379, 2380, KUBELET_PORT, 10257, 10259)
@@ -27,7 +28,7 @@ ETCD_PORTS = (2379, 2380)
 
 def checked_ports(spec: SealClusterSpec) -> tuple[int, ...]:
     """Return every port that must be free on some host before it joins."""
-    return tuple(sorted({*CONTROL_PLANE_PORTS, *WORKER_PORTS, int(spec.endpoint.port), int(spec.registry.port)}))
+    return tuple(sorted({*CONTROL_PLANE_PORTS, *WORKER_PORTS, int(spec.endpoint.port), int(spec.registry.port), spec.pull_port}))
 
 
 def _check_free_ports(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
@@ -52,6 +53,8 @@ def _ports_of_roles(view: ClusterView, host: HostView) -> set[int]:
     runs_registry = "registry" in host.roles or (host.is_control_plane and view.has_registry(host))
     if runs_registry:
         ports.add(int(view.spec.registry.port))
+    if runs_registry and image_has_tls(view):
+        ports.add(view.spec.pull_port)
     return ports
 
 

@@ -29,6 +29,7 @@ from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.kept_images import is_getting_copy
 from sealcluster.rules.kubernetes_versions import next_intermediate
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
+from sealcluster.rules.registry_access import reason_to_await_reopening
 from sealcluster.rules.removal_guards import outdated_until_replaced
 from sealcluster.rules.rollout import flag_check
 from sealcluster.rules.rollout.approval import closed_window, missing_approval, reason_to_await_network
@@ -294,7 +295,7 @@ def reason_to_await_registry(view: ClusterView) -> Wait | None:
     """Return the wait for the new container images, or None once hosts can pull them."""
     if view.registry is None or not tree_ready(view, view.registry):
         return waits.for_step("the registry to hold the new images", "distribute-registry")
-    return None
+    return reason_to_await_reopening(view)
 
 
 def _reason_to_await_copy(view: ClusterView) -> Wait | None:

@@ -33,6 +33,9 @@ cut -c 67- "$S/managed" 2>/dev/null | grep '^/etc/containerd/certs\.d/' | while 
 	rmdir "$R${path%/*}" 2>/dev/null
 done
 
+# The scripts of an earlier image, to which the host has gone back, do not know the read-only registry.
+[ ! -e "$R/etc/cluster-registry/server.pem" ] || systemctl disable --now registry-pull.service >/dev/null 2>&1
+
 save_foreign_files
 spare_shared_data
 number=0
@@ -58,7 +61,7 @@ as_claimed() {
 }
 
 # Stop services that a failed clean script left running.
-for unit in kubelet image-cri-shim registry containerd; do
+for unit in kubelet image-cri-shim registry-pull registry containerd; do
 	file=$R/etc/systemd/system/$unit.service
 	[ -e "$file" ] && ! as_claimed "$file" && grep -q -e "$root" -e /usr/bin "$file" || continue
 	grep -q -i -e kube -e sealos -e containerd -e distribution -e registry "$file" || continue
@@ -178,6 +181,7 @@ if [ -e "$restore" ]; then report_leftover "${restore#"$R"}"; fi
 
 take_lock || fail "cleaning the host: its lock is held by another process" 75
 cut -c 67- "$S/managed" 2>/dev/null | while read -r path; do rm -f "$R$path"; done
+rmdir "$R/etc/cluster-registry" 2>/dev/null
 differences >out
 remove_own_files
 release_lock

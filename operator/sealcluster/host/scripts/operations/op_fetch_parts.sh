@@ -1,6 +1,6 @@
 # Downloads parts from a distribution server, four at a time. A part enters the store under its name only after it is verified.
 # Uses: store
-# Inputs: server copying in/wanted in/curlrc in/header in/fetch_tcp
+# Inputs: server origin copying in/ca in/wanted in/curlrc in/header in/fetch_tcp
 verify_store || fail "verifying the part store: the disk may be full"
 # A download from other hosts that was ended leaves them, and this host would offer pieces that it no longer has. Beside a copy, one may still run.
 [ -n "$copying" ] || rm -rf "$S/store/.pieces"
@@ -8,8 +8,8 @@ verify_store || fail "verifying the part store: the disk may be full"
 # fetch <digest> <place>. Ignores root's ~/.curlrc and proxies: they would receive the password.
 fetch() {
 	part=$S/store/$1.get
-	url="http://$server/v2/$2/sha256:$1"
-	if command -v curl >/dev/null 2>&1; then
+	url="$origin/v2/$2/sha256:$1"
+	if [ -s in/ca ] || command -v curl >/dev/null 2>&1; then
 		curl -q --noproxy '*' -K in/curlrc -o "$part" "$url" || return 1
 	else
 		bash in/fetch_tcp "$server" "/v2/$2/sha256:$1" "$part" || return 1

@@ -123,6 +123,7 @@ show fence "$S/fence"
 show generation "$S/generation"
 show kubelet-flags "$R/var/lib/kubelet/kubeadm-flags.env"
 show kubelet-patch "$S/patches/3-host/kubeletconfiguration+merge.json"
+command -v curl >/dev/null 2>&1 || section no-curl
 [ -e "$S/protects-hosts" ] && section protects-hosts
 section kubelet-capacity
 # Until the kubelet has started with new settings, the former ones count.

@@ -6,7 +6,9 @@ umask 022
 
 ROOTFS=$(cd .. && pwd)
 UNITS=/etc/systemd/system
-export ROOTFS UNITS
+# SealCluster keeps the keys and logins of the cluster's registry here.
+REGISTRY_ACCESS=/etc/cluster-registry
+export ROOTFS UNITS REGISTRY_ACCESS
 
 log() { printf '%s %s: %s\n' "$(date +%H:%M:%S)" "${0##*/}" "$*" >&2; }
 

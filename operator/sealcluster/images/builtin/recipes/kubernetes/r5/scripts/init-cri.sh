@@ -12,16 +12,6 @@ profiles=/sys/kernel/security/apparmor/profiles
 # In /run, because a reboot unloads the profile too.
 stale_profile=/run/sealcluster-stale-apparmor-profile
 
-# put_registry SOURCE NAME: adds the credentials of the cluster's registry to a hosts.toml.
-put_registry() {
-  local credentials
-  credentials=$(printf '%s' "${registryUsername:?}:${registryPassword:?}" | base64 -w 0)
-  cat "$ROOTFS/etc/$1" - <<EOF | put_text cri "/etc/containerd/certs.d/$2/hosts.toml" 0600
-  [host."http://$domain:$port".header]
-    Authorization = "Basic $credentials"
-EOF
-}
-
 # Prints what the cluster reaches without a proxy. kubeadm copies the list into the API server's pod once, so it has to
 # cover hosts that join later: therefore whole networks, and no addresses of hosts.
 direct_destinations() {
@@ -130,8 +120,7 @@ bash check-containerd.sh "$ROOTFS/cri/bin/containerd" "$STATE/config.new" "${con
 note_stale_profile
 put_programs cri "$ROOTFS/cri/bin" /usr/bin
 put_programs cri "$ROOTFS/cni/bin" /opt/cni/bin
-put_registry hosts.toml _default
-put_registry hosts-registry.toml "$domain:$port"
+bash registry-hosts.sh "$domain:$port"
 make_folder "${drop_in%/*}"
 put_configuration
 

@@ -1,0 +1,220 @@
+"""Which of the registry's keys and logins each host must have, and how a cluster changes over to TLS."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from sealcluster.api.network import Push
+from sealcluster.core import paths
+from sealcluster.core.builtin import RECIPE
+from sealcluster.core.host_view import HostView
+from sealcluster.core.ops import FetchParts
+from sealcluster.core.reuse import reusable
+from sealcluster.core.state import RegistryTls, StateRecord
+from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
+from sealcluster.render.htpasswd import NOBODY, htpasswd
+from sealcluster.rules import waits
+from sealcluster.rules.distribute_registry import REGISTRY_JOB
+from sealcluster.rules.environment import registry_user
+from sealcluster.rules.registries import has_current_settings
+from sealcluster.rules.registry_tls import (
+    ACCESS_JOB,
+    accepted_keys,
+    client_keys,
+    has_text,
+    image_has_tls,
+    keys_in_use,
+    registries_have_newest_keys,
+    serves_tls,
+    tls_stage,
+    was_given,
+)
+
+PHASE = "registry-access"
+PASSWORD_STAYS = (
+    "the password of the cluster registry was not replaced, because hosts pull with it: "
+    "update them to recipe 5 of the built-in Kubernetes, and rotate again"
+)
+
+
+def wanted_texts(view: ClusterView, host: HostView) -> dict[str, str]:
+    """Return the files that the host must have in `paths.REGISTRY_ACCESS`, by path."""
+    texts = {}
+    if keys := client_keys(view, host):
+        texts[paths.REGISTRY_CA] = keys.authority
+        texts[paths.REGISTRY_LOGIN] = f"{keys.user}:{keys.password}\n"
+    if _needs_server_key(view, host):
+        accepted = accepted_keys(view)
+        texts[paths.REGISTRY_KEY] = accepted[-1].server
+        texts[paths.REGISTRY_READERS] = "".join(htpasswd(each.user, each.password) for each in accepted)
+    if texts:
+        texts[paths.REGISTRY_PORT] = f"{view.spec.pull_port}\n"
+    if _needs_writers(view, host):
+        texts[paths.REGISTRY_WRITERS] = writers(view)
+    runs_image = image_has_tls(view) and host.name not in view.updates.other_images
+    if host.is_control_plane and (keys or runs_image):
+        texts[paths.REGISTRY_PASSWORD] = f"password: {view.registry_password}\n"
+    return texts
+
+
+def _needs_server_key(view: ClusterView, host: HostView) -> bool:
+    """Return True if hosts pull from this one over TLS, or are about to."""
+    has_key = was_given(host, paths.REGISTRY_KEY)
+    if not view.has_registry(host):
+        return has_key and _is_still_asked(view, host)
+    if tls_stage(view) or _all_run_the_image(view):
+        return True
+    return has_key and _may_have_clients(view)
+
+
+def _needs_writers(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host's list of who may push is ours to keep current. A host that has lost its role has one too."""
+    if tls_stage(view) == RegistryTls.ON:
+        return view.has_registry(host) or host.done(REGISTRY_JOB)
+    return was_given(host, paths.REGISTRY_WRITERS) and _may_have_clients(view)
+
+
+def _is_still_asked(view: ClusterView, former: HostView) -> bool:
+    """Return True if /etc/hosts of some host still leads to this former registry host."""
+    line = f"{former.node_ip} {view.spec.registry.domain}"
+    return any(line in (host.facts.hosts_block or "").splitlines() for host in view.desired if host.facts is not None)
+
+
+@reusable
+def _may_have_clients(view: ClusterView) -> bool:
+    """Return True unless all hosts are seen to pull without TLS."""
+    return any(host.facts is None or was_given(host, paths.REGISTRY_CA) for host in view.desired if host.entry is not None)
+
+
+@reusable
+def _all_run_the_image(view: ClusterView) -> bool:
+    """Return True if all joined hosts are seen to run the spec's image, and that can pull over TLS."""
+    if not view.initialized or not image_has_tls(view) or view.updates.other_images:
+        return False
+    return all(view.desired_images(host) and not host.foreign for host in _members(view))
+
+
+def _members(view: ClusterView) -> list[HostView]:
+    """Return the hosts that have joined. While the API cannot tell, a silent host of the inventory may have."""
+
+    def may_have_joined(host: HostView) -> bool:
+        return host.facts is None and host.entry is not None and not view.cluster.reachable
+
+    return [host for host in view.desired if view.joined(host) or may_have_joined(host)]
+
+
+def writers(view: ClusterView) -> str:
+    """Return the password file of the registry that takes pushes. It is closed only once no host pulls from it."""
+    is_closed = view.spec.registry.push is Push.CLOSED and tls_stage(view) == RegistryTls.ON
+    return NOBODY if is_closed else htpasswd(registry_user(view), view.registry_password)
+
+
+def given_paths(host: HostView) -> set[str]:
+    """Return the paths of the files that the host has got in `paths.REGISTRY_ACCESS`."""
+    files = host.facts.files if host.facts is not None else {}
+    return {path for path, file in files.items() if file.recorded and path.startswith(f"{paths.REGISTRY_ACCESS}/")}
+
+
+def has_access(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host has exactly its `wanted_texts`, and uses them."""
+    if view.pki is None:
+        return not image_has_tls(view)
+    wanted = wanted_texts(view, host)
+    is_unfinished = host.last_run(ACCESS_JOB) is not None and not host.done(ACCESS_JOB)
+    if is_unfinished or given_paths(host) != wanted.keys():
+        return False
+    return all(has_text(host, path, text) for path, text in wanted.items())
+
+
+def reason_to_await_access(view: ClusterView, host: HostView) -> Wait | None:
+    """Return the wait of a script that needs the host's keys and logins of the registry, or None if it has them."""
+    if not tls_stage(view) or has_access(view, host):
+        return None
+    return _wait_for(host)
+
+
+def reason_to_await_reopening(view: ClusterView) -> Wait | None:
+    """Return the wait of an update to an image without TLS for a registry that still refuses its login."""
+    if tls_stage(view):
+        return None
+    hosts = (*view.registry_hosts, *view.registry_copies)
+    return next((_wait_for(host) for host in hosts if has_text(host, paths.REGISTRY_WRITERS, NOBODY)), None)
+
+
+def reason_to_wait_for_registry(view: ClusterView) -> Wait | None:
+    """Return what a rotation waits for until all hosts pull with the newest keys, and registries accept only the PKI's."""
+    if view.pki is None:
+        return None
+    hosts = [host for host in _members(view) if tls_stage(view) or given_paths(host)]
+    for host in hosts:
+        if host.facts is None:
+            return waits.answer(host.name)
+        if not has_access(view, host):
+            return _wait_for(host)
+        if not has_current_settings(view, host):
+            return waits.for_step(f"the settings of registries on {host.name}", "registries", host.name)
+    if any(client_keys(view, host) not in (None, accepted_keys(view)[-1]) for host in hosts):
+        return waits.for_health("all registry hosts to have the new keys")
+    return None
+
+
+def _wait_for(host: HostView) -> Wait:
+    return waits.for_step(f"the registry's keys on {host.name}", PHASE, host.name)
+
+
+def next_stage(view: ClusterView) -> str:
+    """Return the `RegistryTls` that an initialised cluster is to have on record now."""
+    stage = tls_stage(view)
+    if stage == RegistryTls.CHANGING and reason_to_wait_for_registry(view) is None:
+        return RegistryTls.ON
+    if stage or not _all_run_the_image(view) or not registries_have_newest_keys(view):
+        return stage
+    running = running_registries(view)
+    return RegistryTls.CHANGING if running and all(serves_tls(view, host) for host in running) else stage
+
+
+def running_registries(view: ClusterView) -> list[HostView]:
+    """Return the registry hosts that answer, and whose registry was started."""
+    return [host for host in (*view.registry_hosts, *view.registry_copies) if host.done(REGISTRY_JOB)]
+
+
+def can_replace_password(view: ClusterView) -> bool:
+    """Return True if no host pulls with the password that pushes, so that it can change at any moment."""
+    return tls_stage(view) == RegistryTls.ON
+
+
+def with_kept_salt(state: StateRecord, password: str) -> StateRecord:
+    """Return a record with which the digests of add-ons stay the same when this password is replaced."""
+    return replace(state, first_registry_password=state.first_registry_password or password)
+
+
+def can_download(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host has a tool with which to download from the registry. bash alone speaks no TLS."""
+    lacks_curl = host.facts is not None and host.facts.lacks_curl
+    needs_tls = bool(tls_stage(view)) or was_given(host, paths.REGISTRY_CA)
+    return not (lacks_curl and needs_tls)
+
+
+def download(view: ClusterView, host: HostView, source: HostView, repository: str, digests: tuple[str, ...]) -> FetchParts:
+    """Return the operation with which a host downloads from the registry on `source`, in the way in which it pulls."""
+    registry = view.spec.registry
+    keys = keys_in_use(view, host)
+    if keys is None:
+        return FetchParts(f"{source.node_ip}:{registry.port}", repository, digests, registry_user(view), view.registry_password)
+    server = f"{source.node_ip}:{view.spec.pull_port}"
+    return FetchParts(server, repository, digests, keys.user, keys.password, authority=keys.authority, domain=str(registry.domain))
+
+
+def registry_warnings(view: ClusterView) -> Iterator[str]:
+    """Yield a warning while workers can push, if a newer recipe ends that, or the spec asks to close the registry."""
+    if view.rootfs is None or tls_stage(view) == RegistryTls.ON:
+        return
+    text = "hosts pull from the cluster registry over plain HTTP, with a login that can push"
+    if view.spec.registry.push is Push.CLOSED:
+        text = f"spec.registry.push is not in force, because {text}"
+    elif RECIPE not in view.rootfs.labels:
+        return
+    if image_has_tls(view):
+        yield f"{text}: that ends once all hosts are updated and in service"
+    else:
+        yield f"{text}: use the built-in Kubernetes with recipe 5 or newer in spec.images"
