@@ -75,7 +75,7 @@ class Masking:
     def _field(self, key: str, item: Any, parent: Mapping[str, Any], *, free: bool) -> Any:
         if key == "name" and "value" in parent:  # of a flag or a variable
             return item
-        if key in _DERIVED:
+        if key in _DERIVED or key == "first_registry_password":
             return MASK
         if key == "annotations" and isinstance(item, Mapping):
             return {name: text if name.startswith(_OWN_ANNOTATIONS) else MASK for name, text in item.items()}

@@ -83,7 +83,8 @@ def _is_still_asked(view: ClusterView, former: HostView) -> bool:
 @reusable
 def _may_have_clients(view: ClusterView) -> bool:
     """Return True unless all hosts are seen to pull without TLS."""
-    return any(host.facts is None or was_given(host, paths.REGISTRY_CA) for host in view.desired if host.entry is not None)
+    hosts = (host for host in view.desired if host.entry is not None)
+    return any(host.facts is None or was_given(host, paths.REGISTRY_CA) or not has_current_settings(view, host) for host in hosts)
 
 
 @reusable

@@ -81,10 +81,10 @@ def test_workers_of_a_new_cluster_never_have_the_password(lacks_curl):
         sim.each.append(judge)
         await sim.settled()
         assert all(takes_pushes(sim, name) for name in ON_WORKERS)
-        await sim.assert_new_operator_is_idle()
         await sim.apply(spec(5, roles=ON_WORKERS, registry=CLOSED))
         assert sim.work()["w1"] == ["registry-access"]
         assert not any(takes_pushes(sim, name) for name in ON_WORKERS)
+        await sim.assert_new_operator_is_idle()
 
     simulate(spec(5, roles=ON_WORKERS), scenario)
 
