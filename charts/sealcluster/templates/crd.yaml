@@ -1076,11 +1076,26 @@ spec:
                         digit
                   port:
                     default: 5000
-                    description: 'Port of the registry. Cannot be changed once the first host is being set up: container runtimes
-                      and image references of the cluster contain it. Default: 5000.'
+                    description: 'Port of the registry in the names of its images, and for pushes. Cannot be changed once
+                      the first host is being set up: container runtimes and image references of the cluster contain it. Default:
+                      5000.'
                     maximum: 65535
                     minimum: 1
                     type: integer
+                  pullPort:
+                    maximum: 65535
+                    minimum: 1
+                    type: integer
+                    description: 'Port at which hosts pull over TLS, from recipe 5 of the built-in Kubernetes on. Default:
+                      5003, or the next port that the spec does not use. If you change it later, pulls fail until the hosts
+                      have followed.'
+                  push:
+                    description: 'Open, the default: the login of the Secret NAME-registry can push to `port`, over plain
+                      HTTP. Closed: that port refuses every login. Closed takes effect once all hosts pull over TLS.'
+                    enum:
+                    - Open
+                    - Closed
+                    type: string
                   distribution:
                     description: 'How the content of the images reaches the hosts. Sync: SealCluster sends the registry host
                       only the content that it lacks, and the other hosts download the root file system from there. Copy:
