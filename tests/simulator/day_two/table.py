@@ -55,6 +55,8 @@ OPERATIONS: dict[str, Operation] = {
     "refused-logins": Operation(updates.break_logins, weight=0.5),
     "removed-logins": Operation(updates.remove_logins, after=("logins",), weight=0.3),
     "new-recipe": Operation(updates.new_recipe, (Origin.BUILT_IN,)),
+    "registry-tls": Operation(updates.pull_over_tls, (Origin.BUILT_IN,), once=True, weight=4),
+    "plain-registry": Operation(updates.pull_without_tls, (Origin.BUILT_IN,), after=("registry-tls",), weight=0.3),
     "convert": Operation(updates.convert, (Origin.ADOPTED,), once=True, weight=15),
     # requests
     "snapshots": Operation(requests.take_snapshots),

@@ -83,6 +83,7 @@ bad:
 - {name: unknown load balancer, spec: {endpoint: {loadBalancer: nginx}}, field: spec.endpoint.loadBalancer}
 - {name: domain in capitals, spec: {endpoint: {domain: API.example}}, field: spec.endpoint.domain}
 - {name: port beyond the last, spec: {endpoint: {port: 70000}}, field: spec.endpoint.port}
+- {name: unknown push, spec: {registry: {push: false}}, field: spec.registry.push}
 - {name: unknown distribution, spec: {registry: {distribution: Push}}, field: spec.registry.distribution}
 # the rest
 - {name: duration without a unit, spec: {certificates: {validity: "10"}}, field: spec.certificates.validity}

@@ -7,6 +7,7 @@ from simulator import logins
 from simulator.day_two import NEW_VERSION, OLD_VERSION
 from simulator.day_two.administrator import Administrator
 from simulator.day_two.lasting import Fault, has_reason
+from simulator.model.catalog import TLS_RECIPE
 from simulator.model.programs import DROPPED_GATES
 
 _REFUSED_SETTING = has_reason(Reason.SETTINGS_FAILED, Reason.KUBEADM_UPGRADE_FAILED, Reason.KUBEADM_JOIN_FAILED, Reason.INVALID_SPEC)
@@ -126,6 +127,20 @@ async def new_recipe(admin: Administrator) -> None:
     """Start a newer release, which has another recipe of the built-in images."""
     await admin.restart()
     admin.sim.images.recipe += 1
+
+
+async def pull_over_tls(admin: Administrator) -> None:
+    """Ask for the recipe that pulls over TLS, and close the registry. Later operations mostly meet the finished changeover."""
+    admin.spec["images"][0]["recipe"] = TLS_RECIPE
+    admin.spec["registry"] = {"push": "Closed"}
+    admin.apply()
+    await admin.until_ready(admin.rng.choice((60, 900, 900)))
+
+
+async def pull_without_tls(admin: Administrator) -> None:
+    """Go back to the recipe before it."""
+    admin.spec["images"][0]["recipe"] = TLS_RECIPE - 1
+    admin.apply()
 
 
 async def convert(admin: Administrator) -> None:

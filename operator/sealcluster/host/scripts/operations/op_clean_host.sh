@@ -34,7 +34,7 @@ cut -c 67- "$S/managed" 2>/dev/null | grep '^/etc/containerd/certs\.d/' | while 
 done
 
 # The scripts of an earlier image, to which the host has gone back, do not know the read-only registry.
-[ ! -e "$R/etc/cluster-registry/server.pem" ] || systemctl disable --now registry-pull.service >/dev/null 2>&1
+[ ! -e "$R/etc/cluster-registry/server.pem" ] || systemctl disable --now registry-pull.socket registry-pull.service >/dev/null 2>&1
 
 save_foreign_files
 spare_shared_data

@@ -23,7 +23,7 @@ if [ -n "$config" ] && [ -e "$users" ] && [ -e "$access/push.htpasswd" ] && ! cm
 	install -m 600 "$access/push.htpasswd" "$users.tmp" && replace_with_tmp "$users" || fail "$doing: replacing $users failed"
 fi
 if [ ! -e "$access/server.pem" ] && [ -e "$R/etc/systemd/system/registry-pull.socket" ]; then
-	output=$(systemctl disable --now registry-pull.service 2>&1) || fail "stopping the read-only registry: $output"
+	output=$(systemctl disable --now registry-pull.socket registry-pull.service 2>&1) || fail "stopping the read-only registry: $output"
 fi
 
 [ -e "$R$root/scripts/registry-hosts.sh" ] || exit 0

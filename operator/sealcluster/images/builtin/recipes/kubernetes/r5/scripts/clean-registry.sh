@@ -5,6 +5,7 @@
 data=${1:-/var/lib/registry}
 config=${2:-/etc/registry}
 take_over
+stop_service registry registry-pull.socket
 stop_service registry registry-pull.service
 stop_service registry registry.service
 if [ -L "$data" ]; then

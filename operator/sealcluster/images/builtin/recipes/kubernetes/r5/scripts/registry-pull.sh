@@ -29,7 +29,7 @@ if ! systemctl is-active --quiet $unit || ! grep -qsxF "$identity" "$STATE/regis
   trap 'rm -f $restarting' EXIT
   touch $restarting
   systemctl restart $unit
-  wait_for 30 "the read-only registry on port $port" answers
+  wait_for 60 "the read-only registry on port $port" answers
   put_text registry "$STATE/registry-pull.started" 0600 <<<"$identity"
 fi
 log "the read-only registry listens on port $port"
