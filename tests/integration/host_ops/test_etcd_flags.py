@@ -84,3 +84,12 @@ async def test_a_restore_does_not_start_the_flags_of_an_interrupted_trial(m1, ma
     m1.box.tool("crictl", "#!/bin/sh\n")
     assert (await do(m1, StopControlPlane())).rc == 0
     assert m1.file("/var/lib/sealcluster/restore/etcd.yaml").read_text() == (former if is_undone else tried)
+
+
+async def test_the_control_plane_does_not_count_as_stopped_while_containerd_is_silent(m1):
+    m1.file(MANIFESTS).mkdir(parents=True, exist_ok=True)
+    for pod in ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"):
+        m1.file(f"{MANIFESTS}/{pod}.yaml").write_text(etcd("3.5.21"))
+    m1.box.tool("crictl", "#!/bin/sh\nexit 1\n")
+    failed = await do(m1, StopControlPlane())
+    assert (failed.rc, "containerd must run" in failed.log) == (69, True)

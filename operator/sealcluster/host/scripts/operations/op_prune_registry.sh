@@ -83,7 +83,7 @@ if [ -n "$doomed" ]; then
 	list_links && find_spare_links && unreferenced_links >in/gone || fail "$doing: reading $tree failed: $(disk_usage "$S")"
 	record_deleted_tags && forget <in/gone && remove_empty_directories && remove_unused_blobs ||
 		fail "$doing: deleting failed: $(disk_usage "$S")"
-	sync -f "$tree"
+	sync -f "$tree" || fail "$doing: writing the deletions to the disk failed: $(disk_usage "$S")"
 	restart_registry
 	# The records go last, so that an interrupted deletion is planned again.
 	lines_without in/gone <"$records/own" >in/own && store_lines "$records/own" <in/own || fail "$doing: writing $records/own failed"

@@ -37,11 +37,14 @@ done
 
 running() {
 	for pod in $pods; do
-		running_container "$pod"
+		running_container "$pod" || return 1
 	done
 }
 waited=0
-while [ -n "$(running)" ]; do
+while :; do
+	# Containers outlive containerd, so its silence does not mean that they have ended.
+	left=$(running) || fail "$doing: the container runtime does not answer; containerd must run" 69
+	[ -n "$left" ] || break
 	# A kubelet that has not reached the API since it started ignores removed manifests. It would start the old pods again, and never new ones.
 	if [ "$waited" = 60 ]; then systemctl try-restart kubelet.service; fi
 	# A kubelet that does not run does not end them.
