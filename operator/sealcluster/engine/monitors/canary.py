@@ -8,11 +8,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 from sealcluster.core.network_facts import CANARY, KUBE_PROXY, Canary, NetworkObjects
+from sealcluster.core.permits import RECORDS, Permit
 from sealcluster.core.unknown import UNKNOWN
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.monitors.polled import attempt
+from sealcluster.rules.gate import Gate
 
 CHANGE_SECONDS = 55.0
 """The least time between two changes, whoever has made the first. Each host has that long to follow."""
@@ -20,6 +22,7 @@ REFUSED_SECONDS = 600.0
 """The time after which a write that was refused is tried again."""
 PORTS = range(61000, 65000)
 """Hosts use none of these. With IPVS, a host itself answers for the ports that a Service lacks."""
+PERMIT = Permit(during=frozenset(), needs=frozenset(RECORDS))
 
 
 class CanaryMonitor:
@@ -71,8 +74,8 @@ class CanaryMonitor:
 
 def _may_write(view: ClusterView) -> bool:
     """Return True if the cluster is ours to change, and somebody stays to see the change arrive."""
-    is_left_alone = view.spec.paused or view.adopted or view.hold is not None
-    return view.by_operator and not is_left_alone and not view.activities
+    is_left_alone = view.spec.paused or view.adopted
+    return view.by_operator and not is_left_alone and Gate(view).wait_of(PERMIT) is None
 
 
 def _next_ports(ports: tuple[int, ...]) -> tuple[int, ...]:

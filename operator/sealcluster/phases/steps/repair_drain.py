@@ -45,7 +45,8 @@ async def evict_from_unready_node(context: Context, view: ClusterView, host: Hos
     staying = reasons_to_stay(view, host, pods, await workload.list_objects("v1", "PersistentVolume"))
     movable = frozenset(pod["metadata"]["uid"] for pod in pods).difference(staying)
     awaited = movable | {pod["metadata"]["uid"] for pod in pods if protects_empty_dir(view, pod)}
-    for _ in range(TOLERATION // POLL):
+    end = context.clock.now() + TOLERATION
+    while context.clock.now() < end:
         left = awaited & {pod["metadata"]["uid"] for pod in pods if not pod["metadata"].get("deletionTimestamp")}
         if not left:
             return
@@ -75,7 +76,8 @@ async def _movable_pods(context: Context, view: ClusterView, host: HostView, ste
 async def _evict(context: Context, host: HostView, pods: DrainPods) -> str:
     """Evict these pods until they have gone or the deadline has passed. Returns why an eviction is still refused then."""
     blocker = ""
-    for _ in range(DEADLINE // POLL):
+    end = context.clock.now() + DEADLINE
+    while context.clock.now() < end:
         left, blocker = await context.executor.workload.evict_pods(host.name, force=True, pods=pods)
         if not left:
             break
