@@ -1,7 +1,8 @@
 """Splits the tests into two tiers: the sample, which `make test` and a bare `pytest` run, and the rest, which `make test-merge` adds.
 
 The sample leaves out tests with needs (see `needs.py`), tests marked `thorough`, and all but the first scenario of each file that is in
-`tests/sim` or marked `scenarios`. Tests marked `cheap` do not count as scenarios. The sample is the same for every user, machine and commit.
+`tests/sim` or marked `scenarios`. Tests marked `cheap` do not count as scenarios. Of a further scenario that is marked `sampled`,
+it takes the first case. The sample is the same for every user, machine and commit.
 
 With `--part`, a fifth of each sweep over crash points or seeds runs. The rest then also has only a fifth of the `thorough` tests and of
 the files with the lab's own tests.
@@ -77,8 +78,10 @@ def sample(items: list[pytest.Item]):
         if item.get_closest_marker("thorough") or needs.of(item):
             yield False
         elif _is_scenario(item):
-            yield item.path not in seen
-            seen.add(item.path)
+            function = item.nodeid.partition("[")[0]
+            is_chosen = item.get_closest_marker("sampled") is not None and function not in seen
+            yield item.path not in seen or is_chosen
+            seen.update((item.path, function))
         else:
             yield True
 

@@ -56,6 +56,7 @@ def test_what_a_chart_asks_to_keep_stays_although_its_annotations_were_replaced(
     simulate_with([], scenario)
 
 
+@pytest.mark.sampled
 def test_a_hook_does_not_replace_that_of_a_release_that_was_installed_by_hand():
     async def scenario(sim):
         theirs = with_metadata({**PASSWORD, "data": {"of": "them"}}, annotations={"helm.sh/hook": "pre-install"})
@@ -68,6 +69,7 @@ def test_a_hook_does_not_replace_that_of_a_release_that_was_installed_by_hand():
     simulate_with([], scenario)
 
 
+@pytest.mark.sampled
 def test_a_definition_that_lacks_a_stored_version_is_left_and_named(monkeypatch):
     served = ObjectApi._served
 

@@ -93,6 +93,7 @@ def test_a_new_operator_deletes_the_dependents_that_have_lost_their_owner():
     simulate_with([], scenario)
 
 
+@pytest.mark.sampled
 def test_a_finalizer_beside_claims_needs_an_acknowledgement():
     async def scenario(sim):
         await run_database(sim, push_manifests)
@@ -193,6 +194,7 @@ def test_a_custom_resource_that_is_not_ready_ends_ready():
     simulate_with([], scenario)
 
 
+@pytest.mark.sampled
 def test_a_custom_resource_that_reports_another_condition_first_is_not_ready_at_once():
     async def scenario(sim):
         initialized = {**ORDERS, "status": {"conditions": [{"type": "Initialized", "status": "True"}]}}

@@ -101,6 +101,7 @@ def test_removal_leaves_the_release_that_flux_has_now():
     simulate_with([], scenario)
 
 
+@pytest.mark.sampled
 def test_a_hook_does_not_replace_that_of_another_entry():
     async def scenario(sim):
         for name in ("first", "second"):
@@ -202,6 +203,7 @@ def test_install_once_is_left_alone_although_its_entry_was_once_missing():
 
 
 @pytest.mark.parametrize("cause", ["lost inventory", "ten upgrades by hand"])
+@pytest.mark.sampled
 def test_removed_means_that_the_objects_are_gone(cause):
     async def scenario(sim):
         if cause == "lost inventory":
@@ -226,6 +228,7 @@ def test_the_remark_about_a_second_installation_ends_with_the_first():
     simulate_with([], scenario)
 
 
+@pytest.mark.sampled
 def test_the_folder_crds_of_a_disabled_subchart_is_not_read():
     async def scenario(sim):
         push_chart(sim, ref("db"), [SETTINGS], {"charts/extra/crds/kustomization.yaml": {"resources": ["kind.yaml"]}})
@@ -234,6 +237,7 @@ def test_the_folder_crds_of_a_disabled_subchart_is_not_read():
     simulate_with([], scenario)
 
 
+@pytest.mark.sampled
 def test_another_name_for_a_stateful_set_and_its_secret_is_not_an_update():
     async def scenario(sim):
         name = "{{ .Values.fullnameOverride }}"

@@ -34,6 +34,7 @@ def test_helm_goes_on_after_a_power_loss():
     simulate_with([], scenario)
 
 
+@pytest.mark.sampled
 def test_what_an_interrupted_run_of_helm_has_made_goes_with_the_next_version():
     async def scenario(sim):
         sim.submit(having(entry("blog")))

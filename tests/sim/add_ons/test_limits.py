@@ -51,6 +51,7 @@ def test_a_second_pod_network_is_refused():
     simulate_with([], scenario)
 
 
+@pytest.mark.sampled
 def test_a_new_cluster_with_two_pod_networks_changes_no_host():
     async def scenario(sim):
         push_network(sim)
@@ -97,6 +98,7 @@ def test_what_is_installed_once_is_left_alone():
     ],
     ids=["Argo CD", "Flux"],
 )
+@pytest.mark.sampled
 def test_objects_that_another_tool_tracks_are_not_touched(name, marks):
     async def scenario(sim):
         tracked = manifest("v1", "ConfigMap", name, settings(name).name, data={"greeting": "from Git"})

@@ -68,6 +68,7 @@ def test_what_a_person_has_made_again_does_not_go_with_a_new_version(push):
 
 
 @pytest.mark.parametrize("tried_before", [False, True], ids=["before the entry", "in place of ours"])
+@pytest.mark.sampled
 def test_a_release_that_was_installed_by_hand_keeps_its_values(tried_before):
     async def scenario(sim):
         push_chart(sim, ref("default"), [shared("the entry")])
@@ -104,6 +105,7 @@ def test_an_add_on_whose_inventory_was_deleted_is_still_its_own():
     simulate_with([entry("blog")], scenario)
 
 
+@pytest.mark.sampled
 def test_only_an_add_ons_own_definitions_are_upgraded_and_those_of_enabled_subcharts_too():
     def versions(sim):
         return {each["spec"]["names"]["kind"]: each["spec"]["by"] for each in api(sim).select("apiextensions.k8s.io/v1", DEFINITION)}
@@ -122,6 +124,7 @@ def test_only_an_add_ons_own_definitions_are_upgraded_and_those_of_enabled_subch
     simulate_with([], scenario)
 
 
+@pytest.mark.sampled
 def test_install_once_does_not_trust_the_record_of_a_deleted_entry():
     async def scenario(sim):
         await sim.apply(having(), SOON)
@@ -132,6 +135,7 @@ def test_install_once_does_not_trust_the_record_of_a_deleted_entry():
     simulate_with([entry("blog")], scenario)
 
 
+@pytest.mark.sampled
 def test_traefik_keeps_its_address_until_metallb_is_removed():
     metallb = {"name": "metallb", "ref": "metallb:v0.16.2", "values": {"addresses": ["10.0.0.240-10.0.0.250"]}}
     traefik = {"name": "traefik", "ref": "traefik:v3.7.13"}

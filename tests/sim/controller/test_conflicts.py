@@ -80,6 +80,7 @@ def test_a_conflict_that_passes_is_no_failure(caplog):
     assert [r.getMessage() for r in caplog.records] == []
 
 
+@pytest.mark.sampled
 def test_a_take_over_that_is_noticed_while_looking_ends_the_engine():
     async def scenario(sim):
         operator = sim.start()

@@ -35,6 +35,7 @@ def test_kubeadm_that_always_fails_is_told(monkeypatch, kind):
     simulate(cluster("m1", "m2"), scenario)
 
 
+@pytest.mark.sampled
 def test_a_master_that_fails_to_join_does_not_keep_the_next_one_waiting(monkeypatch):
     carry_out = model.carry_out
 

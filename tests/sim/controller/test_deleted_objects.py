@@ -50,6 +50,7 @@ def test_an_object_of_which_nothing_was_ever_touched_goes_with_its_namespace():
     simulate_operator(tell, NEVER_MADE, deletionPolicy="Reset")
 
 
+@pytest.mark.sampled
 def test_an_object_that_nobody_can_read_and_of_which_nothing_was_touched_goes():
     async def tell(plane):
         await asyncio.sleep(30)
@@ -59,6 +60,7 @@ def test_an_object_that_nobody_can_read_and_of_which_nothing_was_touched_goes():
     simulate_operator(tell, specs.spec(1), deletionPolicy="Reset", hosts=[{"name": "m1", "address": "::1", "roles": ["control-plane"]}])
 
 
+@pytest.mark.sampled
 def test_a_pause_holds_up_also_the_deletion_of_what_was_never_touched_and_says_so():
     async def tell(plane):
         await asyncio.sleep(30)

@@ -58,6 +58,7 @@ def test_a_new_operator_says_at_once_what_is_wrong():
     simulate_operator(tell, specs.spec(1, 1), ready=True)
 
 
+@pytest.mark.sampled
 def test_a_superseded_operator_that_wakes_up_says_nothing_about_a_new_spec():
     """It has seen nothing of the take-over: the new generation must not be left as it was when that one began to look at it."""
 

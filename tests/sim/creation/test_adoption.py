@@ -219,6 +219,7 @@ def make_read_only(machine):
 
 
 @pytest.mark.parametrize(("change", "said"), [(give_a_drop_in, "drop-ins/gpu.toml"), (make_read_only, "cannot write to /usr/bin")])
+@pytest.mark.sampled
 def test_what_would_fail_on_a_host_stops_the_conversion_before_it_begins(change, said):
     async def scenario(sim):
         push(sim, "v1.29.4")

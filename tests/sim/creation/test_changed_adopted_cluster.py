@@ -37,6 +37,7 @@ def test_a_defect_is_noticed(monkeypatch, defect, seed, harm):
     assert harm in "; ".join(adopted_clusters.run(seed)[0].problems)
 
 
+@pytest.mark.sampled
 def test_a_host_stays_while_a_name_leads_workers_to_it():
     async def scenario(sim):
         await adopt(sim, "m1", "m2", "w1")
@@ -52,6 +53,7 @@ def test_a_host_stays_while_a_name_leads_workers_to_it():
     simulate(cluster("m1", "m2", "w1"), scenario)
 
 
+@pytest.mark.sampled
 def test_a_restore_waits_until_members_that_have_joined_by_hand_are_in_the_spec():
     async def scenario(sim):
         await forget(sim)

@@ -103,6 +103,7 @@ def test_nodes_follow_the_hosts_that_have_left_and_joined_since_and_those_of_oth
     simulate(cluster("m1", "w1", "w2"), scenario)
 
 
+@pytest.mark.sampled
 def test_secrets_are_encrypted_with_the_newest_key_again():
     async def scenario(sim):
         await sim.settled()

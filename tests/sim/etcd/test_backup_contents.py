@@ -62,6 +62,7 @@ def test_backups_go_on_after_etcd_went_back_to_a_lower_revision():
     [{ROTATE_AUTHORITIES_ANNOTATION: "1", RETIRE_AUTHORITIES_ANNOTATION: "1"}, {ROTATE_ENCRYPTION_KEY_ANNOTATION: "1"}],
     ids=["authorities", "encryption key"],
 )
+@pytest.mark.sampled
 def test_a_backup_follows_a_change_of_the_keys(annotations, snapshots):
     async def scenario(sim):
         await begin(sim)
@@ -129,6 +130,7 @@ def test_a_backup_holds_what_ran_and_a_rebuild_starts_it():
     simulate(waiting(OLD), scenario)
 
 
+@pytest.mark.sampled
 def test_a_rebuild_refuses_another_version_if_nobody_knows_what_ran():
     async def scenario(sim):
         await lose_it_while_an_upgrade_waits(sim)

@@ -88,6 +88,7 @@ def test_a_second_member_is_not_replaced_on_the_same_day():
     simulate(repairing(*HOSTS), scenario)
 
 
+@pytest.mark.sampled
 def test_a_member_stays_while_another_one_is_down():
     async def scenario(sim):
         await sim.settled()
@@ -192,6 +193,7 @@ def test_a_restore_in_the_middle_ends_with_three_members(is_aborted, step):
     simulate(repairing(*HOSTS), scenario)
 
 
+@pytest.mark.sampled
 def test_a_deletion_in_the_middle_cleans_all_hosts():
     async def scenario(sim):
         await sim.settled()

@@ -37,6 +37,7 @@ def test_the_cluster_goes_on_and_its_workers_are_left_alone(names):
     simulate(cluster(*names), scenario)
 
 
+@pytest.mark.sampled
 def test_nothing_is_built_while_an_old_host_is_alive():
     async def scenario(sim):
         await sim.settled()

@@ -193,6 +193,7 @@ def test_an_answer_that_may_be_from_an_empty_etcd_does_not_count(monkeypatch):
     simulate(guarded(*SMALL), scenario)
 
 
+@pytest.mark.sampled
 def test_facts_that_come_with_a_job_leave_the_verdict_on_a_member():
     async def scenario(sim):
         await sim.settled()
@@ -251,6 +252,7 @@ def test_older_data_stay_older_when_their_revision_has_caught_up(hosts):
 
 
 @pytest.mark.parametrize(("minutes", "is_mount", "needs_confirmation"), [(1, False, False), (9, True, False), (9, False, True)])
+@pytest.mark.sampled
 def test_no_write_is_lost_when_the_right_disk_replaces_an_old_copy(minutes, is_mount, needs_confirmation):
     async def scenario(sim):
         await sim.settled()

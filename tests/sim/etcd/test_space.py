@@ -84,6 +84,7 @@ def test_fragmented_members_take_turns_and_wait_while_one_is_down():
     simulate(cluster(*THREE), scenario)
 
 
+@pytest.mark.sampled
 def test_the_only_member_is_interrupted_only_near_its_quota():
     async def scenario(sim):
         await sim.settled()
@@ -111,6 +112,7 @@ def test_a_member_without_disk_space_holds_up_neither_the_others_nor_ready():
     simulate(cluster(*THREE), scenario)
 
 
+@pytest.mark.sampled
 def test_damaged_data_are_named_and_no_alarm_is_cleared():
     async def scenario(sim):
         await sim.settled()

@@ -66,6 +66,7 @@ def test_a_refused_value_is_tried_once_and_a_new_host_does_not_get_it():
     simulate(cluster(*THREE), scenario)
 
 
+@pytest.mark.sampled
 def test_a_lone_host_that_loses_power_with_a_refused_value_comes_back():
     async def scenario(sim):
         await sim.settled()

@@ -249,6 +249,7 @@ def test_a_host_that_is_switched_on_by_hand_or_was_never_off_is_taken_back():
     with_proofs(with_bmcs(SMALL), scenario)
 
 
+@pytest.mark.sampled
 def test_a_host_that_dies_in_its_maintenance_is_named_and_freed():
     async def scenario(sim):
         await _maintenance(sim)
@@ -346,6 +347,7 @@ def test_swapped_bmcs_are_named_and_switch_nothing():
     with_proofs(with_bmcs(SMALL, w1="w2", w2="w1"), scenario)
 
 
+@pytest.mark.sampled
 def test_a_bmc_that_has_become_another_machines_gets_no_order():
     async def scenario(sim):
         sim.bmcs.of("w1").machine = "w2"

@@ -268,6 +268,7 @@ def test_a_machine_that_goes_down_is_told_within_a_minute_and_its_return_too(nam
     simulate(cluster("m1", "m2", "m3", "w1"), scenario)
 
 
+@pytest.mark.sampled
 def test_an_api_server_that_dies_alone_is_told_within_half_a_minute():
     async def scenario(sim):
         await sim.settled()
@@ -300,6 +301,7 @@ def test_every_machine_reboots_in_turn_with_a_rewritten_hosts_file():
     simulate(cluster("m1", "m2", "m3", "w1"), scenario)
 
 
+@pytest.mark.sampled
 def test_a_repair_that_fails_stays_visible():
     async def scenario(sim):
         await sim.settled()
@@ -356,6 +358,7 @@ def test_what_the_image_has_installed_is_repaired_beside_other_work(beside):
     simulate(cluster(*names), scenario)
 
 
+@pytest.mark.sampled
 def test_an_agent_that_keeps_undoing_a_repair_is_suspected_and_no_bug_of_ours():
     async def scenario(sim):
         await sim.settled()

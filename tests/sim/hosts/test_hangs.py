@@ -93,6 +93,7 @@ def test_a_slow_host_gets_no_repair(part, seconds, stays_ready):
     simulate(SPEC, scenario)
 
 
+@pytest.mark.sampled
 def test_a_hung_disk_is_left_to_a_person():
     async def scenario(sim):
         await sim.settled()

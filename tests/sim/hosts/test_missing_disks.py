@@ -144,6 +144,7 @@ def test_a_dropped_host_without_our_disk_does_not_count_as_cleaned(before, name,
     simulate(before, scenario)
 
 
+@pytest.mark.sampled
 def test_a_deletion_waits_for_a_host_without_our_disk():
     async def scenario(sim):
         await sim.settled()

@@ -1,5 +1,7 @@
 """Labels and taints follow the spec in both directions, touch no machine, and leave alone what others put on a Node."""
 
+import pytest
+
 from sealcluster.api.hosts import Taint
 from sim.simulate import cluster, simulate
 
@@ -37,6 +39,7 @@ def test_labels_and_taints_come_and_go_without_touching_a_machine():
     simulate(plain, scenario)
 
 
+@pytest.mark.sampled
 def test_a_masters_own_taint_goes_only_for_an_empty_list_and_comes_back():
     plain = cluster("m1", "m2", "m3")
 

@@ -71,6 +71,7 @@ def test_a_remedy_names_the_maintenance_that_prevents_a_cycle_instead_of_the_cyc
     with_proofs(with_bmcs(cluster(*hosts)), scenario)
 
 
+@pytest.mark.sampled
 def test_old_records_do_not_carry_out_a_request_that_was_withdrawn_since():
     async def scenario(sim):
         sim.kube.blocked_evictions["w1"] = "a PDB"
@@ -254,6 +255,7 @@ def test_a_host_that_is_put_into_maintenance_while_it_is_off_stays_off_until_a_p
     with_proofs(with_bmcs(cluster(*hosts)), scenario)
 
 
+@pytest.mark.sampled
 def test_a_maintenance_calls_off_a_power_cut_that_still_waits():
     async def scenario(sim):
         sim.kube.blocked_evictions["w1"] = "a PDB"
@@ -270,6 +272,7 @@ def test_a_maintenance_calls_off_a_power_cut_that_still_waits():
 
 
 @pytest.mark.parametrize("way", ["off", "cycle", "is-off"])
+@pytest.mark.sampled
 def test_pods_that_a_restore_puts_back_on_a_host_that_is_off_are_freed_with_its_bmc_and_named_without(way):
     async def scenario(sim):
         add_database(sim, "w1")

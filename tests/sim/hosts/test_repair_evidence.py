@@ -181,6 +181,7 @@ def test_a_clock_that_is_years_behind_is_named_and_costs_no_image(boots):
 
 
 @pytest.mark.parametrize("is_cordoned", [False, True])
+@pytest.mark.sampled
 def test_pods_move_before_the_reboot_and_only_our_own_cordon_ends(is_cordoned):
     async def scenario(sim):
         await sim.settled()
@@ -215,6 +216,7 @@ def test_a_pod_without_another_place_stops_only_on_request_and_is_never_evicted(
     simulate(SPEC, scenario)
 
 
+@pytest.mark.sampled
 def test_a_pdb_that_refuses_only_during_the_drain_prevents_the_reboot_and_the_cordon_ends():
     async def scenario(sim):
         await sim.settled()

@@ -124,6 +124,7 @@ def test_a_pdb_keeps_a_host_whose_pods_still_serve_from_its_reboot():
     simulate(cluster(*HOSTS, **REBUILDING), scenario)
 
 
+@pytest.mark.sampled
 def test_a_host_with_a_full_disk_is_not_interrupted():
     async def scenario(sim):
         await sim.settled()
@@ -199,6 +200,7 @@ def test_a_cause_that_no_restart_ends_gets_no_repair(outside):
 
 @pytest.mark.parametrize("addon", ["coredns", "kube-proxy"])
 @pytest.mark.parametrize("is_skipped", [False, True])
+@pytest.mark.sampled
 def test_a_deleted_addon_of_kubeadm_comes_back_unless_the_spec_skips_it(addon, is_skipped):
     async def scenario(sim):
         await sim.settled()

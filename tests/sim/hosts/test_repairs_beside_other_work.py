@@ -140,6 +140,7 @@ def test_one_request_allows_one_reboot_although_the_rebuild_cannot_begin():
     simulate(cluster("m1", "w1"), scenario)
 
 
+@pytest.mark.sampled
 def test_a_host_that_cannot_get_its_pause_image_keeps_its_running_pods():
     async def scenario(sim):
         await sim.settled()
@@ -152,6 +153,7 @@ def test_a_host_that_cannot_get_its_pause_image_keeps_its_running_pods():
 
 
 @pytest.mark.parametrize("annotations", [{}, {REPAIR_ANNOTATION: "w1"}])
+@pytest.mark.sampled
 def test_a_wrong_clock_does_not_keep_a_hung_runtime_from_its_restart(annotations):
     async def scenario(sim):
         await sim.settled()

@@ -142,6 +142,7 @@ def test_an_emptied_registry_is_filled_again():
     simulate(cluster("m1", "w1"), scenario)
 
 
+@pytest.mark.sampled
 def test_an_empty_manifest_is_restored_like_a_missing_one():
     async def scenario(sim):
         await sim.settled()
@@ -157,6 +158,7 @@ def test_an_empty_manifest_is_restored_like_a_missing_one():
     simulate(cluster("m1", "w1"), scenario)
 
 
+@pytest.mark.sampled
 def test_a_new_machine_id_of_the_same_installation_is_fixed_by_writing_the_former_one_back():
     async def scenario(sim):
         await sim.settled()

@@ -136,6 +136,7 @@ def test_a_store_that_is_emptied_under_a_running_operator_is_filled_from_hosts()
     simulate(having(*ENTRIES), scenario)
 
 
+@pytest.mark.sampled
 def test_a_missing_pull_secret_holds_only_new_images():
     async def scenario(sim):
         add_ons.push(sim)

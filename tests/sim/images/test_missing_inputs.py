@@ -156,6 +156,7 @@ def test_a_kubelet_is_started_while_a_file_of_the_hosts_is_missing():
 
 
 @pytest.mark.parametrize("is_restarted", [False, True])
+@pytest.mark.sampled
 def test_all_that_reads_no_config_is_repaired_while_a_config_is_missing(is_restarted):
     config = {"path": "etc/extra.yaml", "dataFrom": {"secretKeyRef": {"name": "extra", "key": "yaml"}}}
 

@@ -144,6 +144,7 @@ def test_a_restore_brings_back_a_pod_whose_image_then_stays():
     play(scenario)
 
 
+@pytest.mark.sampled
 def test_a_backup_keeps_images_and_so_does_a_store_that_does_not_answer():
     backup = {**STORE, "keep": 2}
 

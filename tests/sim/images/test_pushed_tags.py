@@ -4,6 +4,8 @@ import asyncio
 import json
 from dataclasses import replace
 
+import pytest
+
 from sealcluster.core.state import StateRecord
 from sim.simulate import cluster, simulate
 from simulator.model.catalog import application, rootfs
@@ -59,6 +61,7 @@ def test_another_reference_is_resolved_anew():
     simulate(cluster("m1"), scenario)
 
 
+@pytest.mark.sampled
 def test_an_image_that_is_gone_from_the_hosts_too_is_reported_and_nothing_runs_again():
     async def scenario(sim):
         await sim.settled()

@@ -91,6 +91,7 @@ def test_slow_hosts_a_second_observer_and_a_deleted_canary_cause_no_alarm():
 
 
 @pytest.mark.parametrize(("fields", "more"), [({"paused": True}, {}), ({}, {"managed_by": ManagedBy.COMMAND_LINE})])
+@pytest.mark.sampled
 def test_neither_a_paused_operator_nor_a_command_writes_the_canary(fields, more):
     async def scenario(sim):
         await sim.apply(spec(**fields), **more)
@@ -113,6 +114,7 @@ def test_a_policy_that_refuses_the_canary_causes_only_a_warning():
     simulate(spec(), scenario, prepare=with_canary)
 
 
+@pytest.mark.sampled
 def test_checks_that_are_turned_off_find_nothing_and_leave_no_service():
     async def scenario(sim):
         sim.kube.pod_refusal = "a webhook fails for this pod"

@@ -123,6 +123,7 @@ def test_a_reboot_in_the_middle_brings_the_redirects_back():
     simulate(cluster(*FIVE), scenario)
 
 
+@pytest.mark.sampled
 def test_an_address_that_the_host_lacks_changes_nothing_and_names_the_edit():
     async def scenario(sim):
         await sim.settled()
@@ -138,6 +139,7 @@ def test_an_address_that_the_host_lacks_changes_nothing_and_names_the_edit():
     simulate(cluster("m1"), scenario)
 
 
+@pytest.mark.sampled
 def test_hosts_that_have_swapped_unannounced_are_named():
     async def scenario(sim):
         await sim.settled()

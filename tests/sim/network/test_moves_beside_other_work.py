@@ -110,6 +110,7 @@ def test_a_host_that_is_removed_before_it_has_answered_at_its_new_address_can_st
     simulate(cluster("m1", "w1"), scenario)
 
 
+@pytest.mark.sampled
 def test_etcd_learns_new_addresses_and_drops_a_lost_member_one_after_another():
     async def scenario(sim):
         await sim.settled()

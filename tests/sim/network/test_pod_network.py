@@ -272,6 +272,7 @@ def test_what_only_pods_lack_is_named_within_90_seconds():
     simulate(cluster(*FOUR, images=images()), scenario)
 
 
+@pytest.mark.sampled
 def test_a_deny_all_policy_in_every_namespace_is_no_fault_and_hides_none_in_the_kernel():
     async def scenario(sim):
         alarms = record_alarms(sim)

@@ -55,6 +55,7 @@ def test_all_changes_of_one_write_go_on_together():
     simulate(scenario)
 
 
+@pytest.mark.sampled
 def test_a_change_that_cannot_be_made_hinders_no_other():
     def refuse(record):
         raise TerminalError("no", reason="InternalError")
@@ -69,6 +70,7 @@ def test_a_change_that_cannot_be_made_hinders_no_other():
     simulate(scenario)
 
 
+@pytest.mark.sampled
 def test_who_is_cancelled_takes_no_other_with_it():
     async def scenario(record, management):
         first, second, third = (asyncio.create_task(record.update(guests(n))) for n in "abc")
@@ -91,6 +93,7 @@ def test_all_hear_of_a_take_over():
 
 
 @pytest.mark.parametrize("conflicts", [1, 4])
+@pytest.mark.sampled
 def test_a_conflict_applies_all_changes_to_what_is_there_now(conflicts):
     async def scenario(record, management):
         management.conflicts = conflicts

@@ -80,6 +80,7 @@ def test_an_older_value_neither_aborts_nor_replaces_a_running_restore():
     simulate(cluster("m1"), scenario)
 
 
+@pytest.mark.sampled
 def test_hosts_remember_restores_that_old_records_do_not_know():
     async def scenario(sim):
         await sim.settled()
@@ -135,6 +136,7 @@ def test_a_refused_restore_does_not_begin_hours_later():
     simulate(cluster("m1", "m2", "m3"), scenario)
 
 
+@pytest.mark.sampled
 def test_a_refused_rotation_of_the_key_does_not_begin_hours_later():
     async def scenario(sim):
         await sim.settled()

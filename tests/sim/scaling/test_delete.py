@@ -34,6 +34,7 @@ def test_a_finished_cluster_is_reset(names):
 
 
 @pytest.mark.parametrize("moment", MOMENTS)
+@pytest.mark.sampled
 def test_a_cluster_is_reset_while_it_is_being_made(moment):
     async def scenario(sim):
         await sim.until(lambda r: begun(sim, moment))
@@ -100,6 +101,7 @@ def test_a_machine_that_is_off_holds_the_deletion_until_named(name):
     simulate(cluster("m1", "w1", "w2"), scenario)
 
 
+@pytest.mark.sampled
 def test_what_is_not_clean_is_named_and_holds_the_deletion():
     async def scenario(sim):
         await sim.settled()
@@ -175,6 +177,7 @@ def test_pause_stops_leaving_and_deleting():
     simulate(cluster("m1", "w1"), scenario)
 
 
+@pytest.mark.sampled
 def test_a_machine_that_another_cluster_took_meanwhile_is_left_alone():
     async def scenario(sim):
         await sim.settled()

@@ -59,6 +59,7 @@ def test_control_plane_hosts_whose_nodes_were_deleted_join_again_one_at_a_time()
     simulate(cluster("m1", "m2", "m3", "w1"), scenario)
 
 
+@pytest.mark.sampled
 def test_the_only_control_plane_host_stays_and_its_owner_learns_what_to_do():
     async def scenario(sim):
         await sim.settled()
@@ -105,6 +106,7 @@ def test_a_node_that_comes_back_soon_costs_nothing(seconds):
 
 
 @pytest.mark.parametrize("case", ["the bridge has old addresses", "the host has booted", "the pod network has its own addresses"])
+@pytest.mark.sampled
 def test_a_restarted_kubelet_gets_another_pod_network_so_its_host_joins_again_if_its_bridge_is_wrong(case):
     async def scenario(sim):
         await sim.settled()
@@ -215,6 +217,7 @@ def test_a_stopped_containerd_is_started_for_the_join():
     simulate(cluster("m1", "w1"), scenario)
 
 
+@pytest.mark.sampled
 def test_a_host_keeps_its_member_while_the_others_differ():
     async def scenario(sim):
         await sim.settled()

@@ -66,6 +66,7 @@ def test_an_acknowledgement_before_the_node_is_not_ready_and_a_driver_that_is_do
     simulate(cluster("m1", "w1"), scenario)
 
 
+@pytest.mark.sampled
 def test_claims_are_listed_until_a_person_deletes_them():
     async def scenario(sim):
         await sim.settled()

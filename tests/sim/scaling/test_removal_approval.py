@@ -130,6 +130,7 @@ def test_an_acknowledged_loss_excuses_only_hosts_that_do_not_answer():
 
 
 @pytest.mark.parametrize("accepted", [{}, {"fieldOfALaterRelease": True}])
+@pytest.mark.sampled
 def test_without_a_readable_previous_spec_nothing_is_changed(accepted):
     async def scenario(sim):
         await sim.settled()
@@ -328,6 +329,7 @@ def test_deleting_a_trial_cluster_that_waits_keeps_the_retained_one_of_its_name(
         ("Reset", "m1 w1", {"kubeadm": {"kubelet": {"maxPods": "200"}}}, []),
     ],
 )
+@pytest.mark.sampled
 def test_a_deletion_right_after_an_edit_cleans_hosts_only_by_an_accepted_spec(accepted, hosts, more, left):
     async def tell(plane):
         plane.submit(named(hosts), deletionPolicy="Reset", **more)

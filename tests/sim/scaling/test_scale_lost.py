@@ -165,6 +165,7 @@ def test_the_master_that_was_to_initialise_dies_before_it_did():
     simulate(cluster("m1", "m2", "w1"), scenario)
 
 
+@pytest.mark.sampled
 def test_the_master_that_initialises_is_removed_meanwhile():
     async def scenario(sim):
         await sim.until(lambda r: r.view.state.init.attempt == 1)

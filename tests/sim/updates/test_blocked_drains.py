@@ -52,6 +52,7 @@ def test_a_blocked_drain_touches_nothing_and_names_the_budget():
     simulate(cluster("m1", "w1", "w2", images=images()), scenario)
 
 
+@pytest.mark.sampled
 def test_a_budget_holds_although_the_only_other_worker_takes_no_pods_at_the_moment():
     async def scenario(sim):
         await sim.settled()
@@ -143,6 +144,7 @@ def test_what_will_block_a_drain_is_named_before_the_first_one():
     simulate(cluster("m1", "w1", "w2", images=images()), scenario)
 
 
+@pytest.mark.sampled
 def test_a_plan_names_what_will_block_a_drain():
     async def scenario(sim):
         await sim.settled()

@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.status import ConditionStatus
 from sim.simulate import cluster, simulate
@@ -34,6 +36,7 @@ def test_changed_settings_reach_every_host_without_a_drain():
     simulate(cluster(*HOSTS), scenario)
 
 
+@pytest.mark.sampled
 def test_kube_proxy_restarts_once_all_hosts_have_its_new_mode():
     async def scenario(sim):
         await sim.settled()

@@ -264,6 +264,7 @@ def test_settings_of_a_host_are_refused_before_v1_30_and_the_smallest_reservatio
     simulate(cluster(version="v1.29.4"), scenario)
 
 
+@pytest.mark.sampled
 def test_a_flag_that_wins_and_too_many_pods_are_named():
     async def scenario(sim):
         await sim.settled()

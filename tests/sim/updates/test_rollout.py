@@ -317,6 +317,7 @@ def test_the_api_server_does_not_restart_once_the_cluster_is_ready():
 
 
 @pytest.mark.parametrize(("version", "words"), [("v1.33.9", "cannot go back"), ("v1.38.0", "no image of v1.37 in the repository")])
+@pytest.mark.sampled
 def test_an_impossible_version_is_refused_and_the_cluster_stays_as_it_is(version, words):
     async def scenario(sim):
         push(sim, version)
@@ -360,6 +361,7 @@ def test_one_edit_skips_a_minor_version_and_replaces_a_control_plane_host():
     simulate(cluster("m1", "m2", "m3", "w1", images=images()), scenario)
 
 
+@pytest.mark.sampled
 def test_one_edit_upgrades_and_replaces_the_only_control_plane_host():
     async def scenario(sim):
         push(sim, "v1.35.2")

@@ -41,6 +41,8 @@ ITEMS = [
     Item("sim/test_a.py::first"),
     Item("sim/test_a.py::after", "cheap"),
     Item("sim/test_a.py::second"),
+    Item("sim/test_a.py::wide[1]", "sampled"),
+    Item("sim/test_a.py::wide[2]", "sampled"),
     Item("sim/test_a.py::stored", "thorough regression"),
     Item("sim/test_a.py::listed", "thorough", ("seed",)),
     Item("unit/test_b.py::table[1]"),
@@ -69,7 +71,7 @@ def chosen(monkeypatch):
 
 @pytest.mark.parametrize("part", [None, 0, 7])
 def test_the_sample_has_the_first_scenario_of_each_file_and_every_unit_test(chosen, part):
-    assert chosen("sample", part) == {"before", "first", "after", "table[1]", "table[2]", "first command", "script"}
+    assert chosen("sample", part) == {"before", "first", "after", "wide[1]", "table[1]", "table[2]", "first command", "script"}
 
 
 def test_the_rest_is_what_the_sample_left_out(chosen):
@@ -83,7 +85,7 @@ def test_without_a_choice_all_run(chosen):
 def test_five_parts_hold_all_of_the_rest_and_only_slow_tests_and_those_of_the_lab_take_turns(chosen):
     parts = [chosen("rest", part) for part in range(rotation.PARTS)]
     assert set.union(*parts) == chosen("rest")
-    assert set.intersection(*parts) == {"second", "second command", "stored", "listed", *needs.NEEDS}
+    assert set.intersection(*parts) == {"second", "wide[2]", "second command", "stored", "listed", *needs.NEEDS}
 
 
 def test_a_slow_test_that_sweeps_by_itself_meets_all_its_cases(chosen):

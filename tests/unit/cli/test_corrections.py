@@ -91,6 +91,7 @@ def test_what_a_manifest_declared_is_never_forgotten(cli):
     assert [host["address"] for host in hosts] == ["10.0.0.111", "10.0.0.11"]
 
 
+@pytest.mark.sampled
 def test_nothing_is_forgotten_if_another_command_has_worked_meanwhile(cli, monkeypatch):
     cli.machines("a")
     assert cli.run(*SOON, masters="10.0.0.111").code != 0
@@ -105,6 +106,7 @@ def test_nothing_is_forgotten_if_another_command_has_worked_meanwhile(cli, monke
     assert (done.code, "another command has just changed it" in done.err, addresses(cli)) == (1, True, ["10.0.0.111"])
 
 
+@pytest.mark.sampled
 def test_an_upgrade_that_has_begun_is_not_taken_back():
     ssh = {"user": "root", "port": 22}
     before = {"images": [{"name": "k", "ref": "kubernetes:v1.34.3"}], "hosts": [{"name": "m1"}], "ssh": ssh}

@@ -55,6 +55,7 @@ def test_without_a_yes_nothing_changes_and_the_next_edit_has_the_text(cli, edit,
     assert (edit("true", answers="y\n").code, hosts(cli)) == (0, ["default-m1", "w9"])
 
 
+@pytest.mark.sampled
 def test_every_kind_of_error_keeps_the_text(cli, edit):
     for command, says in (
         ("echo 'a: [' >>", "invalid YAML"),

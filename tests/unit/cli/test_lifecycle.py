@@ -199,6 +199,7 @@ def test_delete_needs_a_confirmation(cli):
     assert (cli.state / "default/cluster.yaml").is_file()
 
 
+@pytest.mark.sampled
 def test_a_lost_host_can_be_acknowledged(cli):
     machines = cli.machines("a", "b")
     cli.run(nodes="10.0.0.12")

@@ -91,6 +91,7 @@ def test_status_shows_the_object(plane, golden):
     assert not plane.state.exists()
 
 
+@pytest.mark.sampled
 def test_plan_shows_the_plan_of_the_operator(plane):
     assert plane("plan", "-n", "clusters", "--exit-code").code == 4
     assert plane("plan", "-n", "clusters", "--exit-code", "-o", "json").code == 4
@@ -102,6 +103,7 @@ def test_plan_shows_the_plan_of_the_operator(plane):
     ]
 
 
+@pytest.mark.sampled
 def test_status_and_plan_show_what_the_operators_newer_recipe_mends(plane):
     server = plane.environment.kube
     path = f"{server.server}/apis/sealcluster.io/v1alpha1/namespaces/clusters/sealclusters/default/status"
@@ -129,10 +131,12 @@ def test_plan_shows_the_operators_warnings_and_why_it_is_stalled(plane):
     assert (found["stalled"], found["warnings"]) == ("a flag", ["an API"])
 
 
+@pytest.mark.sampled
 def test_kubeconfig_comes_from_the_secret(plane):
     assert plane("kubeconfig", "default", "-n", "clusters").out == "kubeconfig\n"
 
 
+@pytest.mark.sampled
 def test_snapshots_are_read_and_requested_and_restored_by_annotations(plane):
     listed = plane("snapshots", "default", "-n", "clusters").out
     assert "default-m1/4812  2026-01-31T12:00:00Z  2.0 MiB  v1.34.4" in listed
@@ -187,6 +191,7 @@ def test_retry_annotates_the_object(plane):
 @pytest.mark.parametrize(
     "words", [["retry"], ["restore", "--snapshot", "default-m1/4812", "--yes"], ["rotate-encryption-key"], ["rotate-authorities"]]
 )
+@pytest.mark.sampled
 def test_commands_acknowledge_a_lost_host_and_refuse_what_has_no_effect(plane, words):
     server = plane.environment.kube
     path = f"{server.server}/apis/sealcluster.io/v1alpha1/namespaces/clusters/sealclusters/default/status"
@@ -226,6 +231,7 @@ def test_an_unreachable_management_cluster_is_reported(plane):
     assert "no answer" in done.err
 
 
+@pytest.mark.sampled
 def test_the_default_namespace_comes_from_the_context(tmp_path):
     file = tmp_path / "config"
     file.write_text("current-context: a\ncontexts:\n- {name: a, context: {namespace: x}}\n- {name: b, context: {}}\n")
@@ -238,6 +244,7 @@ def test_the_default_namespace_comes_from_the_context(tmp_path):
             selected_namespace(ManagementOptions(kubeconfig=file))
 
 
+@pytest.mark.sampled
 def test_watch_ends_when_the_object_is_deleted(plane):
     async def change(phase):
         server = plane.environment.kube
@@ -275,6 +282,7 @@ def test_watch_ends_when_the_object_is_deleted(plane):
 
 
 @pytest.mark.parametrize("environment", [{}, {"KUBECONFIG": "/nowhere/a:/nowhere/b"}])
+@pytest.mark.sampled
 def test_a_missing_kubeconfig_is_reported_with_all_paths(tmp_path, environment):
     result = CliRunner().invoke(app, ["status", "-n", "clusters"], env={"KUBECONFIG": "", "HOME": str(tmp_path), **environment})
     looked = "/nowhere/a or /nowhere/b" if environment else str(tmp_path / ".kube/config")
@@ -282,6 +290,7 @@ def test_a_missing_kubeconfig_is_reported_with_all_paths(tmp_path, environment):
     assert f"there is no kubeconfig {looked}\n  remedy: pass --kubeconfig FILE" in result.stderr
 
 
+@pytest.mark.sampled
 def test_preflight_shows_the_operators_report_without_connecting_to_a_host(plane):
     missing = plane("preflight", "default", "-n", "clusters")
     assert (missing.code, "wait until the operator has checked the hosts" in missing.err) == (3, True)

@@ -244,6 +244,7 @@ def test_a_plan_for_an_operators_cluster_writes_nothing_and_follows_the_manifest
 
 
 @pytest.mark.parametrize("manager", ["outside", "own"])
+@pytest.mark.sampled
 def test_a_dead_operator_is_named_first_and_nobody_waits_for_it(managed, manager):
     cluster = managed(manager)
     cluster.kill_operator()
@@ -299,6 +300,7 @@ def test_a_later_releases_host_field_and_a_damaged_copy_stop_no_listing(managed)
     assert (done.code, "default" in done.out, "cluster.yaml" in done.err) == (0, True, True)
 
 
+@pytest.mark.sampled
 def test_kubectl_seal_plans_a_file_for_the_command_line_unless_an_option_says_otherwise(cli):
     cli.machines("a")
     file = cli.folder / "new.yaml"
@@ -345,6 +347,7 @@ def test_a_command_stops_waiting_for_an_operator_that_dies_meanwhile(managed, ma
 
 
 @pytest.mark.parametrize("manager", MANAGERS)
+@pytest.mark.sampled
 def test_progress_names_the_gate_that_holds_a_drain_also_at_the_timeout(managed, manager):
     cluster = managed(manager)
     assert cluster.change(lambda spec: spec["hosts"].append(WORKER), "30m").code == 0
@@ -385,6 +388,7 @@ def test_an_idle_cluster_gets_no_writes(managed):
     }
 
 
+@pytest.mark.sampled
 def test_the_page_of_the_command_line_names_the_dead_operator_of_a_self_managed_cluster(managed):
     cluster = managed("own")
     records = LiveRecords(Context(cluster.environment, CommonOptions(state=cluster.cli.state), "sealcluster"))

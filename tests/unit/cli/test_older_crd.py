@@ -54,6 +54,7 @@ def test_a_pivot_writes_nothing_until_the_spec_fits_the_crd(cli):
 
 
 @pytest.mark.parametrize(("status", "reason", "passes"), [(403, "Forbidden", True), (404, "NotFound", True), (422, "Invalid", False)])
+@pytest.mark.sampled
 def test_only_the_dry_run_of_a_pivot_does_without_the_namespace_and_the_right_to_create(cli, monkeypatch, status, reason, passes):
     def refuse(*_):
         raise StatusError(status, reason, 'namespaces "clusters" not found' if status == 404 else reason)

@@ -148,6 +148,7 @@ async def post(cli, plural, body):
     assert answer.status == 201, answer.body
 
 
+@pytest.mark.sampled
 def test_pivot_refuses_objects_of_another_cluster_before_it_writes(made):
     spec = json.loads(made("status", "default", "-o", "json").out)["spec"]
     record = {"state.json": base64.b64encode(StateRecord("other", fence=3).dumps().encode()).decode()}

@@ -73,6 +73,7 @@ def test_a_host_is_cycled_and_switched_off_and_on(managed, manager):  # noqa: F8
 
 
 @pytest.mark.parametrize("manager", MANAGERS)
+@pytest.mark.sampled
 def test_a_host_that_is_off_is_freed_and_returns_without_another_command(managed, manager):  # noqa: F811 - the fixture
     here = managed(manager)
     assert here.change(lambda spec: spec["hosts"].append(WORKER), "30m").code == 0

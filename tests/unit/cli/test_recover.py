@@ -57,6 +57,7 @@ def test_after_the_state_directory_is_lost_the_cluster_is_managed_as_it_is(cli, 
     assert new <= {"fence", "safeguards"}, new  # the timer knows its manager
 
 
+@pytest.mark.sampled
 def test_an_operator_takes_the_cluster_over_from_a_backup(cli, backup):
     shutil.rmtree(cli.state)
     started = dict(cli.environment.model.ledger.starts)
@@ -91,6 +92,7 @@ def test_a_lost_control_plane_is_built_again_from_the_backup(cli, tmp_path):
     assert not (cli.state / "default/rebuild").exists()
 
 
+@pytest.mark.sampled
 def test_a_control_plane_that_was_built_again_returns_to_its_operator(cli, tmp_path):
     machines = cli.machines("a")
     assert cli.run().code == 0
@@ -184,6 +186,7 @@ def test_keys_that_are_newer_than_the_backup_stay_on_the_hosts(cli, tmp_path, ch
     assert not json.loads((cli.state / "default/state.json").read_text())["from_backup"]
 
 
+@pytest.mark.sampled
 def test_take_over_imports_the_keys_of_the_hosts(cli, tmp_path):
     machine = cli.machines("a")["a"]
     assert cli.run().code == 0
@@ -203,6 +206,7 @@ def test_take_over_imports_the_keys_of_the_hosts(cli, tmp_path):
     assert (cli.state / "default/pki/encryption.yaml").read_text() == machine.files.text(ENCRYPTION) == keys
 
 
+@pytest.mark.sampled
 def test_a_copy_of_the_state_directory_deletes_nothing_until_it_takes_the_cluster_over(cli, tmp_path):
     machine = cli.machines("a")["a"]
     assert cli.run().code == 0

@@ -245,6 +245,7 @@ def test_the_operator_inside_rotates_to_the_ca_that_a_command_supplies(own, tmp_
     assert chain_on(own.cli.environment.model.machine("a")) == third.pair[0], "the operator has kept the request"
 
 
+@pytest.mark.sampled
 def test_a_reset_is_refused_inside_and_done_from_outside(lone):
     lone.patch({"spec": {"deletionPolicy": "Reset"}})
     lone.run(KubeClient(lone.kube).delete(SEALCLUSTERS, "default", OPERATOR_NAMESPACE))
@@ -330,6 +331,7 @@ def test_a_mirror_that_only_this_computer_can_use_is_not_passed_on(own, mirror, 
     assert own.images.requests == 0
 
 
+@pytest.mark.sampled
 def test_the_command_line_brings_the_images_with_which_the_operator_upgrades_and_installs(own, monkeypatch):
     cut_off_operator(own, monkeypatch)
     succeeds(own.cli.run("--self-managed", "--mirror", "site.tar"))

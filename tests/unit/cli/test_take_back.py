@@ -296,6 +296,7 @@ def test_a_host_that_the_request_lists_is_not_removed_by_an_edit_in_the_cluster(
     assert (own.cli("apply", "-f", str(file)).code, len(own.nodes()), len(own.body["spec"]["hosts"])) == (0, 2, 2)
 
 
+@pytest.mark.sampled
 def test_a_cluster_that_was_taken_back_is_not_pivoted(own):
     assert own.cli("take-back").code == 0
     done = own.cli("pivot", "-n", "clusters")
@@ -305,6 +306,7 @@ def test_a_cluster_that_was_taken_back_is_not_pivoted(own):
 
 
 @pytest.mark.parametrize("part", ["spec", pytest.param("format", marks=pytest.mark.thorough)])
+@pytest.mark.sampled
 def test_records_of_a_later_release_on_the_hosts_are_not_taken_back(own, part):
     own.pass_time(200)
     break_api_server(own)

@@ -158,6 +158,7 @@ def test_run_replaces_the_version_of_a_manifest_that_has_reached_no_host(cli, mi
     assert (cli("run", "kubernetes:v1.34").code, state(cli).version) == (0, "v1.34.3")
 
 
+@pytest.mark.sampled
 def test_gen_refuses_a_mirror_that_it_would_not_ask(cli):
     done = cli("gen", ROOTFS, *HOST, "--mirror", "none")
     assert (done.code, "no version is looked up" in done.err) == (2, True)
@@ -355,6 +356,7 @@ def test_every_cluster_of_a_directory_is_upgraded_and_other_kinds_stay(cli, mirr
     assert check(cli, "-f", str(git / "one.yaml"), "-f", str(git / "two.yaml"))[0] == 0
 
 
+@pytest.mark.sampled
 def test_an_invalid_cluster_stops_all_changes_and_a_failed_look_up_only_its_own(cli, mirror):
     unknown = MANIFEST.replace("name: shop", "name: next").replace("v1.34.1", "v1.99.0")
     git = repository(cli, a=unknown + "typo: 1", b=MANIFEST)
@@ -365,6 +367,7 @@ def test_an_invalid_cluster_stops_all_changes_and_a_failed_look_up_only_its_own(
     assert "a.yaml: next: looking up Kubernetes v1.99" in done.err
 
 
+@pytest.mark.sampled
 def test_patches_and_templates_stay_and_the_command_says_what_to_do(cli, mirror):
     template = "kind: SealCluster\nspec: {{ .Values.spec }}"
     git = repository(cli, base=MANIFEST, patch=MANIFEST, kustomization="patches: [{path: patch.yaml}]", template=template)
@@ -383,6 +386,7 @@ def test_a_file_that_lags_behind_its_cluster_gets_no_less_than_that_runs(cli, mi
     assert (cli("upgrade", "-f", str(file)).code, refs(file.read_text())[0]) == (0, "kubernetes:v1.34.7")
 
 
+@pytest.mark.sampled
 def test_an_add_on_that_holds_back_the_minor_version_is_named(cli, mirror):
     mirror.add_kubernetes("v1.37.2")
     file = cli.folder / "shop.yaml"
@@ -393,6 +397,7 @@ def test_an_add_on_that_holds_back_the_minor_version_is_named(cli, mirror):
     assert (done.code, "v1.37 is not supported by cilium:" in done.err, file.read_text()) == (3, True, before)
 
 
+@pytest.mark.sampled
 def test_an_upgrade_is_refused_if_an_older_crd_drops_its_recipe(cli, mirror):
     cli.environment.images.recipe = RECIPE - 1
     create(cli)

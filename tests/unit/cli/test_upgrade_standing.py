@@ -58,6 +58,7 @@ def test_the_file_of_another_cluster_with_the_same_name_keeps_its_minor_version(
     assert (done.code, "none of the file's hosts" in done.err, refs(file.read_text())[0]) == (0, True, "kubernetes:v1.34.3")
 
 
+@pytest.mark.sampled
 def test_an_adopted_cluster_is_not_up_to_date(cli, mirror):
     create(cli)
     document, cluster_id = manifest(cli), state(cli).cluster_id
@@ -183,6 +184,7 @@ def test_the_plan_shows_a_dead_host_before_the_question(cli, mirror):
     assert (done.code, stored(cli)) == (2, "kubernetes:v1.34.3")
 
 
+@pytest.mark.sampled
 def test_add_ons_come_from_the_bundle_as_kubernetes_does(cli, mirror):
     policies = "kube-network-policies"
     mirror.add_container(f"registry.k8s.io/networking/{policies}:v1.1.4")
