@@ -63,6 +63,7 @@ nav:
   - Certificates and CAs: certificates.md
   - Your own CA: custom-ca.md
   - Hardening: security.md
+  - Recover from a leak: leaks.md
   - Snapshots and backups: backups.md
   - Disaster recovery: disaster-recovery.md
   - Live page: ui.md

@@ -110,10 +110,11 @@ class ManagementContract:
             await again.create_pki(replace(AUTHORITIES, ca=("other", "other")))
         assert await again.load_pki() == AUTHORITIES
 
-    async def test_authorities_are_replaced_and_the_rest_of_the_pki_stays(self, management: Management, again: Management) -> None:
+    async def test_the_pki_is_replaced_except_for_the_encryption_keys(self, management: Management, again: Management) -> None:
         await management.create_pki(AUTHORITIES)
         new = replace(AUTHORITIES, ca=("new", "key"), etcd=("new etcd", "key"), proxy=("new proxy", "key"), sa=("new", "key"))
-        await again.replace_pki(replace(new, registry_password="forgotten", encryption="forgotten"))
+        new = replace(new, registry_password="new")
+        await again.replace_pki(replace(new, encryption="forgotten"))
         assert await management.load_pki() == new
 
     async def test_encryption_keys_are_replaced_unless_somebody_has_changed_them(self, management: Management, again: Management) -> None:

@@ -348,6 +348,12 @@ class _CountedWorkload:
     async def encrypt_secrets(self) -> None:
         await self._effects.change("workload: encrypt Secrets", self._inner.encrypt_secrets)
 
+    async def renew_tokens(self, key_id: str) -> tuple[str, ...]:
+        return await self._effects.change("workload: renew tokens", lambda: self._inner.renew_tokens(key_id))
+
+    async def delete_bootstrap_tokens(self) -> None:
+        await self._effects.change("workload: delete bootstrap tokens", self._inner.delete_bootstrap_tokens)
+
     async def bind_roles(self, *, admins: bool) -> None:
         await self._effects.change("workload: bind roles", lambda: self._inner.bind_roles(admins=admins))
 

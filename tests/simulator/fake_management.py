@@ -105,10 +105,10 @@ class FakeManagement:
         self.pki, self.lost = pki, set()
 
     async def replace_pki(self, pki: PKI) -> None:
-        """Replace the certificate authorities and the service-account key."""
+        """Replace everything but the keys that encrypt Secrets."""
         await self._call()
         assert self.pki is not None
-        self.pki = replace(self.pki, ca=pki.ca, etcd=pki.etcd, proxy=pki.proxy, sa=pki.sa)
+        self.pki = replace(pki, encryption=self.pki.encryption)
 
     async def replace_encryption(self, former: str, new: str) -> None:
         """Replace the keys that encrypt Secrets."""

@@ -23,6 +23,7 @@ from simulator.model.model import Model
 from simulator.model.objects import StoredObject
 from simulator.registry_trust import broken_trust
 from simulator.simulation import Simulation
+from simulator.tokens import refused_tokens
 
 OPTIONAL_STEPS = frozenset({FENCE, PREPARE_JOB, FILES_JOB, KERNEL_JOB})
 """Whether these run depends on timing: a host unpacks its update in advance only if it has to wait for its turn, and an update repairs drift too."""
@@ -109,6 +110,8 @@ def check(sim: Simulation, report: Report) -> None:
         sim.model.violate(claim)
     for loss in {*lost_images(sim), *mistaken_resets(sim), *broken_trust(sim, report)}.difference(sim.model.ledger.violations):
         sim.model.violate(loss)
+    for refusal in refused_tokens(sim.model, report.view.state.cluster_id, ready=report.ready):
+        sim.model.violate(refusal)
     check_versions(sim.model, report.view.state.cluster_id)
     owners: dict[str, set[str]] = {}
     for machine in sim.model.machines.values():

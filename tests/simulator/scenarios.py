@@ -11,6 +11,7 @@ from typing import Any
 from sealcluster.api import (
     RESTORE_ANNOTATION,
     RETIRE_AUTHORITIES_ANNOTATION,
+    ROTATE_ALL_KEYS_ANNOTATION,
     ROTATE_AUTHORITIES_ANNOTATION,
     ROTATE_ENCRYPTION_KEY_ANNOTATION,
     SNAPSHOT_ANNOTATION,
@@ -135,6 +136,23 @@ def replace_authorities(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0,
         await sim.operators[-1].kill()
         sim.submit(spec, annotations={ROTATE_AUTHORITIES_ANNOTATION: "1", RETIRE_AUTHORITIES_ANNOTATION: "1"})
         await sim.run_until(lambda r: r.ready and _authorities_replaced(sim), PATIENCE, crash_at, side)
+
+    return outcome_of(seed, spec, scenario, tested=1)
+
+
+def rotate_all_keys(spec: SealClusterSpec, seed: int, crash_at: CrashAt = 0, side: str = "before") -> Outcome:
+    """Create a cluster, then rotate all its keys. The operator that does so dies at effect `crash_at`."""
+
+    async def scenario(sim: Simulation) -> None:
+        await sim.run_until(ready, PATIENCE)
+        await sim.operators[-1].kill()
+        former = {keys.signer for keys in sim.model.pods.token_keys.values()}
+        sim.submit(spec, annotations={ROTATE_ALL_KEYS_ANNOTATION: "1", RETIRE_AUTHORITIES_ANNOTATION: "1"})
+        await sim.run_until(lambda r: r.ready and _authorities_replaced(sim), PATIENCE, crash_at, side)
+        if any(former & keys.accepted for keys in sim.model.pods.token_keys.values()):
+            sim.model.violate("the former service-account key is still accepted")
+        if not any(kube.encrypted_at for kube in sim.model.control_planes.by_ca.values()):
+            sim.model.violate("the Secrets were not encrypted again")
 
     return outcome_of(seed, spec, scenario, tested=1)
 

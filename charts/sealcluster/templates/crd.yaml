@@ -2684,6 +2684,14 @@ spec:
                       maxLength: 256
                       type: string
                       description: Why it waits or was refused.
+                    followUp:
+                      items:
+                        maxLength: 256
+                        type: string
+                      maxItems: 40
+                      type: array
+                      x-kubernetes-list-type: atomic
+                      description: What you must change yourself after a rotation of all keys.
                   required:
                   - annotation
                   - state

@@ -46,8 +46,12 @@ ROTATE_AUTHORITIES_ANNOTATION = f"{GROUP}/rotate-authorities"
 """A new value rotates the cluster's CAs. The old ones stay accepted until `retire-authorities` has the same value.
 A value that ends with `@unless-running` continues a rotation that is under way, instead of beginning another one after it."""
 
+ROTATE_ALL_KEYS_ANNOTATION = f"{GROUP}/rotate-all-keys"
+"""Like `rotate-authorities`, and also replaces the service-account key, the signer of backups, the key that encrypts Secrets and the
+registry's password. All older tokens stop working once `retire-authorities` has the same value."""
+
 RETIRE_AUTHORITIES_ANNOTATION = f"{GROUP}/retire-authorities"
-"""The value of `rotate-authorities` whose old CAs are no longer accepted once every host has new certificates."""
+"""The value of `rotate-authorities` or `rotate-all-keys` whose old keys are no longer accepted once every host has new certificates."""
 
 ROTATE_ENCRYPTION_KEY_ANNOTATION = f"{GROUP}/rotate-encryption-key"
 """A new value makes API servers encrypt Secrets with a new key, those that exist included."""

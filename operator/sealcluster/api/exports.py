@@ -18,6 +18,7 @@ from sealcluster.api.cluster import REPAIR_ANNOTATION as REPAIR_ANNOTATION
 from sealcluster.api.cluster import RESTORE_ANNOTATION as RESTORE_ANNOTATION
 from sealcluster.api.cluster import RETIRE_AUTHORITIES_ANNOTATION as RETIRE_AUTHORITIES_ANNOTATION
 from sealcluster.api.cluster import RETRY_ANNOTATION as RETRY_ANNOTATION
+from sealcluster.api.cluster import ROTATE_ALL_KEYS_ANNOTATION as ROTATE_ALL_KEYS_ANNOTATION
 from sealcluster.api.cluster import ROTATE_AUTHORITIES_ANNOTATION as ROTATE_AUTHORITIES_ANNOTATION
 from sealcluster.api.cluster import ROTATE_ENCRYPTION_KEY_ANNOTATION as ROTATE_ENCRYPTION_KEY_ANNOTATION
 from sealcluster.api.cluster import SNAPSHOT_ANNOTATION as SNAPSHOT_ANNOTATION

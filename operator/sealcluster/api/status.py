@@ -434,6 +434,9 @@ class RequestStatus(StatusModel):
     message: Short | None = None
     """Why it waits or was refused."""
 
+    follow_up: Annotated[tuple[Short, ...], Field(max_length=40, json_schema_extra={"x-kubernetes-list-type": "atomic"})] | None = None
+    """What you must change yourself after a rotation of all keys."""
+
 
 class SealClusterStatus(StatusModel):
     """Observed state of the cluster."""

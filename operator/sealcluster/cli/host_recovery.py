@@ -149,6 +149,7 @@ async def _read(context: Context, source: _Source) -> _Found:
         pki = lost_records.keys_in(files, "", ports.certs.succeeds)
         ports.certs.verify(pki)
         if copy := _copy(files.get(RECORDS_COPY, ""), facts.owner.cluster_id, address):
+            copy = lost_records.with_newest_password(copy, files)
             state = replace(copy.state, fence=facts.fence)
             return _Found(usable(parse(copy.cluster)), state, replace(pki, registry_password=copy.registry_password), copied=True)
         if not source.described:

@@ -43,7 +43,7 @@ GROUPS = {
         "exec": "Run a command as root on the hosts.",
     },
     "Renew keys": {
-        "rotate-authorities": "Rotate a cluster's CAs.",
+        "rotate-authorities": "Rotate a cluster's CAs, or all its keys.",
         "rotate-encryption-key": "Encrypt the cluster's Secrets with a new key.",
     },
     "Back up and recover": {

@@ -42,7 +42,7 @@ from sealcluster.rules.handover import requests_for_operator
 from sealcluster.rules.host_removal import what_is_left
 from sealcluster.rules.self_management import operator_entry
 from sealcluster.status.builder import History
-from sealcluster.status.outcome import ended_power_request, power_result, undone_request
+from sealcluster.status.outcome import ended_power_request, left_to_user, power_result, undone_request
 from sealcluster.status.preflight_report import all_checks, dumps
 from sealcluster.status.requests import requests
 
@@ -311,6 +311,8 @@ def _reconcile(
         records.settle()
         print_message(f"to use the cluster: kubectl --kubeconfig {records.directory / 'kubeconfig'} get nodes")
         mention_proxy(cluster)
+        for line in left_to_user(status.requests, asked or {}):
+            print_message(line)
     elif not report.released:
         print_message(*why_stopped(report))
     return report

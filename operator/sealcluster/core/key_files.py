@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from sealcluster.core.authorities import Pair, in_use, replaced, without_former
+from sealcluster.core.paths import REGISTRY_PASSWORD
 from sealcluster.core.ports import PKI
 
 _PKI = "/etc/kubernetes/pki"
@@ -22,7 +23,7 @@ OBSERVED_FILES = (ENCRYPTION_FILE, *SIGNING_FILES)
 """Files whose digests tell which keys a host has."""
 OWN_FILES = (*(f"{stem}.{kind}" for stem in IN_USE.values() for kind in ("crt", "key")), *SERVICE_ACCOUNT_FILES)
 """Those that every cluster has whose authorities are not external."""
-KEY_FILES = (*OBSERVED_FILES, *(f"{stem}.key" for stem in _STEMS), SERVICE_ACCOUNT_FILES[0])
+KEY_FILES = (*OBSERVED_FILES, *(f"{stem}.key" for stem in _STEMS), SERVICE_ACCOUNT_FILES[0], REGISTRY_PASSWORD)
 
 
 def successor_files(pki: PKI) -> dict[str, str]:
@@ -47,3 +48,8 @@ def observed_files(pki: PKI) -> dict[str, str]:
 def pair_in(files: Mapping[str, str], stem: str) -> Pair:
     """Certificates and key in these files of a host. A missing file is an empty text."""
     return files.get(f"{stem}.crt", ""), files.get(f"{stem}.key", "")
+
+
+def registry_password_in(files: Mapping[str, str]) -> str:
+    """The registry's password in these files of a host; empty if its image keeps that elsewhere, so that it never changes."""
+    return files.get(REGISTRY_PASSWORD, "").removeprefix("password:").strip()

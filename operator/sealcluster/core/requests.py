@@ -15,12 +15,13 @@ from sealcluster.api import (
     POWER_ANNOTATION,
     REPAIR_ANNOTATION,
     RESTORE_ANNOTATION,
+    ROTATE_ALL_KEYS_ANNOTATION,
     ROTATE_AUTHORITIES_ANNOTATION,
     ROTATE_ENCRYPTION_KEY_ANNOTATION,
     SNAPSHOT_ANNOTATION,
 )
 from sealcluster.core.digest import digest
-from sealcluster.core.state import Refusal, StateRecord
+from sealcluster.core.state import Refusal, RotationRecord, StateRecord
 
 REQUESTS = (
     RESTORE_ANNOTATION,
@@ -29,7 +30,10 @@ REQUESTS = (
     SNAPSHOT_ANNOTATION,
     POWER_ANNOTATION,
     REPAIR_ANNOTATION,
+    ROTATE_ALL_KEYS_ANNOTATION,
 )
+ROTATIONS = (ROTATE_ALL_KEYS_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION)
+"""The requests that rotate the CAs, the more urgent one first. They share one record."""
 
 ARMED_FOR = 600.0
 """Seconds for which a refused request waits for its obstacle to go: a host reboots, or an edit of the spec follows."""
@@ -47,11 +51,32 @@ def latest(state: StateRecord, annotation: str) -> str:
         POWER_ANNOTATION: state.power_request,
         REPAIR_ANNOTATION: state.repair_request,
         RESTORE_ANNOTATION: state.restore.request,
-        ROTATE_AUTHORITIES_ANNOTATION: state.rotation.request,
+        annotation_of(state.rotation): state.rotation.request,
         ROTATE_ENCRYPTION_KEY_ANNOTATION: state.encryption.request,
         SNAPSHOT_ANNOTATION: state.snapshot_request,
     }
     return values.get(annotation, "")
+
+
+def annotation_of(rotation: RotationRecord) -> str:
+    """Return the annotation that has asked for this rotation."""
+    return ROTATE_ALL_KEYS_ANNOTATION if rotation.all_keys else ROTATE_AUTHORITIES_ANNOTATION
+
+
+def with_rotation(state: StateRecord, rotation: RotationRecord) -> StateRecord:
+    """Return a copy with this rotation, in which its request and that of the previous one are served."""
+    state = with_served(state, annotation_of(state.rotation), state.rotation.request)
+    return replace(with_served(state, annotation_of(rotation), rotation.request), rotation=rotation)
+
+
+def retirement_value(state: StateRecord) -> str:
+    """Return the value of `retire-authorities` that ends the running rotation.
+
+    That is its request, unless the other annotation has had the same value. Its approval may still be there.
+    """
+    request = state.rotation.request
+    is_ambiguous = all(is_served(state, annotation, request) for annotation in ROTATIONS)
+    return f"{request}@again" if is_ambiguous else request
 
 
 def is_served(state: StateRecord, annotation: str, value: str) -> bool:

@@ -13,12 +13,15 @@ from enum import StrEnum
 from functools import cache
 from typing import Any, TypeVar, cast, get_args, get_origin, get_type_hints
 
+from sealcluster.api import ROTATE_ALL_KEYS_ANNOTATION
 from sealcluster.api.roles import SEALOS_ROLES
 from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.generation import Generation
 from sealcluster.core.images import ImageInfo
 
-FORMAT = 1
+FORMAT = 2
+"""The newest format. Only a record with an unfinished rotation of all keys has it: earlier releases would leave that half done."""
+USUAL_FORMAT = 1
 TAKEOVERS = 1000
 """More than the number of times that operators take a cluster over with an old record, or after a backup, before anybody notices."""
 MAX_INDENTED = 50
@@ -33,6 +36,7 @@ UNKNOWN_MACHINE = "unknown"
 _ONLY_IF_SET = frozenset(
     {
         "abandoned",
+        "all_keys",
         "allowed_rejoins",
         "application",
         "asked_in_maintenance",
@@ -42,6 +46,7 @@ _ONLY_IF_SET = frozenset(
         "first_registry_password",
         "former_rootfs",
         "keeps_images",
+        "kept_password",
         "protects_hosts",
         "bmcs",
         "mounts",
@@ -62,6 +67,9 @@ _ONLY_IF_SET = frozenset(
         "interrupted_at",
         "serial_number",
         "system_digest",
+        "token_secrets",
+        "tokens_renewed_at",
+        "unfinished",
         "urgent",
     }
 )
@@ -291,6 +299,16 @@ class RotationRecord(Record):
     """True until the former authorities may be dropped."""
     retire: bool = False
     """True if a command has asked to drop them."""
+    all_keys: bool = False
+    """True if it replaces the cluster's other keys too."""
+    unfinished: bool = False
+    """True until a rotation of all keys has ended with its backup."""
+    kept_password: bool = False
+    """True if the registry's password could not be replaced with the other keys."""
+    tokens_renewed_at: float = 0.0
+    """When all kubelets and token Secrets had got new tokens; 0: not yet."""
+    token_secrets: tuple[str, ...] = ()
+    """The first few of these Secrets, as ``<namespace>/<name>``."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -582,6 +600,11 @@ class StateRecord(Record):
         """The generation that hosts are shown."""
         return Generation.parse(self.generation) or Generation()
 
+    @property
+    def has_rotated_all_keys(self) -> bool:
+        """True if a rotation of all keys was ever requested. Snapshots may then hold tokens of a former key."""
+        return ROTATE_ALL_KEYS_ANNOTATION in self.served
+
     def knows(self, generation: Generation) -> bool:
         """True if this record has, or once had, this generation."""
         ids = (*self.earlier_generations, self.current_generation.id)
@@ -654,7 +677,7 @@ class StateRecord(Record):
     def _before_rebuild(self) -> StateRecord:
         """The snapshot has the Nodes of the lost hosts. `kubeadm init` writes everything else again."""
         lost = (name for name, entry in self.inventory.items() if "control-plane" in entry.roles)
-        secrets = (Pending.SECRETS,) if self.encryption.request else ()
+        secrets = (Pending.SECRETS,) if self.encryption.request or self.has_rotated_all_keys else ()
         return replace(self.with_released(*lost), restore=RestoreRecord(self.restore.request, pending=(Pending.NODES, *secrets)))
 
     def without_control_plane(self, snapshot: str) -> StateRecord:
@@ -678,7 +701,8 @@ class StateRecord(Record):
         """Serializes to JSON in a stable order, with the number of the format."""
         indent = 1 if len(self.inventory) <= MAX_INDENTED else None
         inventory = {name: replace(entry, roles=tuple(SEALOS_ROLES[r] for r in entry.roles)) for name, entry in self.inventory.items()}
-        return json.dumps({"format": FORMAT, **_fields(self), "inventory": inventory}, sort_keys=True, indent=indent, default=_fields)
+        number = FORMAT if self.rotation.unfinished else USUAL_FORMAT
+        return json.dumps({"format": number, **_fields(self), "inventory": inventory}, sort_keys=True, indent=indent, default=_fields)
 
     @classmethod
     def loads(cls, text: str) -> StateRecord:

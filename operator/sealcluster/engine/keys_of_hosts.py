@@ -8,9 +8,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
+from sealcluster.core import service_account_keys
 from sealcluster.core.authorities import Pair, certificates, keys
 from sealcluster.core.errors import TerminalError
-from sealcluster.core.key_files import ENCRYPTION_FILE, IN_USE, SERVICE_ACCOUNT_FILES, SUCCESSORS, pair_in
+from sealcluster.core.key_files import ENCRYPTION_FILE, IN_USE, SERVICE_ACCOUNT_FILES, SUCCESSORS, pair_in, registry_password_in
 from sealcluster.core.ports import PKI
 from sealcluster.pki.encryption import check_encryption, encryption_keys, key_in_use, with_keys_of
 
@@ -50,13 +51,18 @@ def with_keys_of_hosts(pki: PKI, hosts: Sequence[Files], succeeds: Succeeds) -> 
 
     `hosts` must begin with the host that has the most recent keys.
     """
+    service_account_key = _newest_service_account_key(pki, hosts)
+    # The registry's password changes only with that key. Otherwise a host that has another one lags behind.
+    is_another_key = _private_keys(service_account_key)[-1:] != _private_keys(pki.sa)[-1:]
+    passwords = map(registry_password_in, hosts) if is_another_key else ()
     return replace(
         pki,
         ca=_newest_ca("ca", pki.ca, hosts, succeeds),
         etcd=_newest_ca("etcd", pki.etcd, hosts, succeeds),
         proxy=_newest_ca("proxy", pki.proxy, hosts, succeeds),
         encryption=_merged_encryption_config(pki.encryption, hosts),
-        sa=_other_service_account_key(pki, hosts) or pki.sa,
+        sa=service_account_key,
+        registry_password=next(filter(None, passwords), pki.registry_password),
     )
 
 
@@ -85,15 +91,27 @@ def _merged_encryption_config(ours: str, hosts: Sequence[Files]) -> str:
 def _other_service_account_key(pki: PKI, hosts: Sequence[Files]) -> Pair | None:
     """Return the hosts' service-account key pair if each of them signs with another key than ours, else None.
 
-    Only people replace this key, and our next renewal would undo that.
+    A person or newer records have replaced it then, and our next renewal would undo that.
     """
     public, private = SERVICE_ACCOUNT_FILES
     pairs = [(files.get(public, ""), files.get(private, "")) for files in hosts]
     for pair in pairs:
         theirs = _private_keys(pair)
-        if not theirs or theirs == _private_keys(pki.sa):
+        lags_behind = service_account_keys.follows(pki.sa, pair)
+        if not theirs or theirs == _private_keys(pki.sa) or lags_behind:
             return None
     return next(((public_key, private_key) for public_key, private_key in pairs if public_key), None)
+
+
+def _newest_service_account_key(pki: PKI, hosts: Sequence[Files]) -> Pair:
+    """Return the newest service-account key pair among ours and the hosts', which may be at different stages of a rotation."""
+    public, private = SERVICE_ACCOUNT_FILES
+    newest = _other_service_account_key(pki, hosts) or pki.sa
+    for files in hosts:
+        theirs = files.get(public, ""), files.get(private, "")
+        if theirs[0] and service_account_keys.follows(theirs, newest):
+            newest = theirs
+    return newest
 
 
 def _encryption_config(files: Files) -> str | None:

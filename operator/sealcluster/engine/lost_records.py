@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
 
 from sealcluster.api import SealClusterSpec, made_from
 from sealcluster.api.validation.immutable_fields import CONVERTED
@@ -16,13 +17,15 @@ from sealcluster.core.generation import Generation
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import VERSION
 from sealcluster.core.journal_steps import INIT_JOB, INIT_SCRIPT, JOIN_JOB
-from sealcluster.core.key_files import ENCRYPTION_FILE, OWN_FILES, SERVICE_ACCOUNT_FILES
+from sealcluster.core.key_files import ENCRYPTION_FILE, OWN_FILES, SERVICE_ACCOUNT_FILES, registry_password_in
 from sealcluster.core.ports import PKI
+from sealcluster.core.records_copy import RecordsCopy
 from sealcluster.core.state import UNKNOWN_MACHINE, GuestRecord, InitRecord, InventoryEntry, RegistryTls, RotationRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.keys_of_hosts import Files, Succeeds, with_keys_of_hosts
 from sealcluster.rules.distribute_registry import REGISTRY_JOB
 from sealcluster.rules.generations import spec_parts
+from sealcluster.rules.registry_access import with_kept_salt
 
 MAX_READ = 50
 """Rendered files in which the registry's password is looked for."""
@@ -57,6 +60,15 @@ def keys_in(files: Files, password: str, succeeds: Succeeds) -> PKI:
     unknown = ("", "")
     known = PKI(unknown, unknown, unknown, (public, private), password, files.get(ENCRYPTION_FILE, ""))
     return with_keys_of_hosts(known, [files], succeeds)
+
+
+def with_newest_password(copy: RecordsCopy, files: Files) -> RecordsCopy:
+    """Returns the copy with the host's password of the registry, which a rotation may have replaced since the copy was made."""
+    password = registry_password_in(files)
+    host_may_lag = copy.state.rotation.unfinished
+    if host_may_lag or password in ("", copy.registry_password):
+        return copy
+    return replace(copy, state=with_kept_salt(copy.state, copy.registry_password), registry_password=password)
 
 
 def password_files(facts: HostFacts) -> list[str]:

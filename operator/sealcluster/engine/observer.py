@@ -18,6 +18,7 @@ from sealcluster.core.mounts import mount_symptom
 from sealcluster.core.network_facts import misses_service_changes
 from sealcluster.core.plan import CONNECT, Failure, Problem
 from sealcluster.core.ports import FactsQuery, Fence, HostPort, HostTarget
+from sealcluster.core.service_account_keys import signing_key
 from sealcluster.core.state import UNKNOWN_MACHINE
 from sealcluster.core.symptoms import RUNTIME, Part, starts_no_pod
 from sealcluster.core.unknown import UNKNOWN
@@ -95,7 +96,7 @@ class Observer(Knowledge):
         """The cluster ID, fencing number and generation that hosts are shown with each job."""
         generation = Generation.parse(self.state.generation)
         if generation is not None and self.pki is not None:
-            generation = generation.proven(self.pki.sa[1])
+            generation = generation.proven(signing_key(self.pki.sa))
         return Fence(self.state.cluster_id, self.state.fence, generation)
 
     def port(self, host: str) -> HostPort:

@@ -9,17 +9,19 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import replace
 
-from sealcluster.api import RESTORE_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION
+from sealcluster.api import RESTORE_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION
 from sealcluster.core.authorities import rotating
 from sealcluster.core.digest import digest
 from sealcluster.core.journal_steps import RETURN_JOB
 from sealcluster.core.ports import PKI
-from sealcluster.core.requests import with_served, with_served_digests
+from sealcluster.core.requests import ROTATIONS, annotation_of, latest, with_rotation, with_served, with_served_digests
+from sealcluster.core.service_account_keys import Stage, stage_of
 from sealcluster.core.state import EncryptionRecord, Pending, RestoreRecord, RotationRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.pki.encryption import key_names
 from sealcluster.rules.etcd.restore import restore_digest, snapshot_of, source_of
 from sealcluster.rules.generations import RestoreStage, no_longer_claimed_hosts, unrecorded_restore, witnesses
+from sealcluster.rules.registry_access import can_replace_password, with_kept_salt
 
 
 def without_superseded_work(state: StateRecord, view: ClusterView, imported: PKI | None) -> StateRecord:
@@ -34,17 +36,32 @@ def without_superseded_work(state: StateRecord, view: ClusterView, imported: PKI
     ours = view.pki
     if ours is None or imported is None:
         return state
+    if imported.registry_password != ours.registry_password:
+        state = with_kept_salt(state, ours.registry_password)
     if imported.ca != ours.ca:
-        known_request = view.annotations.get(ROTATE_AUTHORITIES_ANNOTATION) or state.rotation.request
-        request = known_request or "imported"
-        state = with_served(state, ROTATE_AUTHORITIES_ANNOTATION, request)
-        state = replace(state, rotation=RotationRecord(request, running=rotating(imported)))
+        state = _after_rotation(state, view, ours, imported)
     if imported.encryption != ours.encryption:
         request = view.annotations.get(ROTATE_ENCRYPTION_KEY_ANNOTATION, state.encryption.request)
         state = with_served(state, ROTATE_ENCRYPTION_KEY_ANNOTATION, request)
         is_requested = ROTATE_ENCRYPTION_KEY_ANNOTATION in view.annotations
         state = replace(state, encryption=EncryptionRecord(request, _newest_added_key(ours, imported) if is_requested else ""))
     return state
+
+
+def _after_rotation(state: StateRecord, view: ClusterView, ours: PKI, imported: PKI) -> StateRecord:
+    """Return the state record after a rotation of the CAs that newer records have begun or finished.
+
+    If it replaces all keys and is still under way, its phase sees that in the keys, and resumes it.
+    """
+    has_other_key = imported.sa != ours.sa
+    if has_other_key:
+        for annotation in ROTATIONS:
+            state = with_served(state, annotation, view.annotations.get(annotation, ""))
+    is_for_authorities_alone = rotating(imported) and stage_of(imported.sa) is Stage.SETTLED
+    rotation = RotationRecord(running=rotating(imported), all_keys=has_other_key and not is_for_authorities_alone)
+    annotation = annotation_of(rotation)
+    request = view.annotations.get(annotation) or latest(state, annotation) or "imported"
+    return with_rotation(state, replace(rotation, request=request, kept_password=rotation.all_keys and not can_replace_password(view)))
 
 
 def _newest_added_key(ours: PKI, imported: PKI) -> str:

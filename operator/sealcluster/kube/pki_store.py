@@ -71,7 +71,7 @@ class PKIStore:
         await self._stage(pki, replaces=False)
 
     async def replace_pki(self, pki: PKI) -> None:
-        """Replace the certificate authorities and the service-account key. People may have changed `<name>-encryption`: it stays."""
+        """Replace the CAs, the service-account key and the registry's password. People may have changed `<name>-encryption`: it stays."""
         await self._stage(pki, replaces=True)
 
     async def replace_encryption(self, former: str, new: str) -> None:
@@ -99,7 +99,7 @@ class PKIStore:
         pki = self._staged(staged)
         replaces = json.loads(text_of(decode(staged), STAGED_KEY, self._source(STAGED))).get(REPLACES) is True
         try:
-            for suffix in PAIRS if replaces else suffixes(pki):
+            for suffix in REQUIRED if replaces else suffixes(pki):
                 await self._put(suffix, encode(_data(pki, suffix)), replaces=replaces)
         except StateConflict:
             await self._unstage(staged)

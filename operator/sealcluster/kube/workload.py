@@ -24,7 +24,7 @@ from sealcluster.core.facts import ClusterFacts, CrowdedDns, DeprecatedApi, Serv
 from sealcluster.core.objects import Object, ObjectId
 from sealcluster.core.ports import PKI, ApiServer, Clock, DrainPods, HostTarget, SshWay
 from sealcluster.core.ports.workload import OFF_FOR_GOOD, Remains
-from sealcluster.kube import bootstrap_tokens, discovery
+from sealcluster.kube import bootstrap_tokens, discovery, token_secrets
 from sealcluster.kube.canary import write_canary
 from sealcluster.kube.client import KubeClient, on_conflict
 from sealcluster.kube.deprecated_apis import requested_apis
@@ -260,6 +260,12 @@ class KubeWorkload:
             metadata = found["metadata"]
             with suppress(NotFound):
                 await client.patch(SECRETS, metadata["name"], {}, metadata["namespace"])
+
+    async def renew_tokens(self, key_id: str) -> tuple[str, ...]:
+        return await self._call(lambda client: token_secrets.renew_tokens(client, key_id))
+
+    async def delete_bootstrap_tokens(self) -> None:
+        await self._call(token_secrets.delete_bootstrap_tokens)
 
     @_with_client
     async def bind_roles(self, client: KubeClient, *, admins: bool) -> None:

@@ -12,7 +12,7 @@ import asyncio
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from sealcluster.api import ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION, Network, made_from
+from sealcluster.api import ROTATE_ENCRYPTION_KEY_ANNOTATION, Network, made_from
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.validation.immutable_fields import CONVERTED
 from sealcluster.core.activities import Activity
@@ -28,6 +28,7 @@ from sealcluster.core.ops import Claim, Job, TakeSnapshot
 from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports import PKI
+from sealcluster.core.requests import ROTATIONS
 from sealcluster.core.state import InitRecord, InventoryEntry, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -135,7 +136,7 @@ class Adopt(Phase):
         """Yield the problems with the keys and certificate authorities of an adopted cluster, and with its conversion."""
         if view.spec.images:
             yield from replacement_problems(view, self.name)
-        for annotation in (ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION):
+        for annotation in (*ROTATIONS, ROTATE_ENCRYPTION_KEY_ANNOTATION):
             if requested(view, annotation):
                 text = f"{annotation}: SealCluster does not replace the keys of an adopted cluster"
                 yield Problem(Reason.ADOPTION_REFUSED, text, phase=self.name, remedy="remove the annotation")

@@ -34,6 +34,7 @@ from sealcluster.rules.certificates import (
     expires_soon,
     hosts_with_old_authorities,
     kubelet_expired,
+    new_key_set,
     parse_requests,
     pending_restart_digest,
     request_config,
@@ -222,7 +223,9 @@ class Certificates(Phase):
         # their link to the former CA (see `core.authorities`).
         keeps_authorities = host in hosts_with_old_authorities(view) and renewal
         authorities = () if keeps_authorities else authority_files(pki)
-        job = Job(REQUESTS_JOB, digest(config), GenerateCSRs(paths.rootfs(view.name), config, authorities), timeout=120)
+        key_set = new_key_set(pki, renewal=renewal)
+        identity = digest(config, key_set) if key_set else digest(config)
+        job = Job(REQUESTS_JOB, identity, GenerateCSRs(paths.rootfs(view.name), config, authorities, key_set), timeout=120)
         result = await context.executor.run(host.name, job, reason=Reason.CERTIFICATE_FAILED)
         requests = parse_requests(result.output)
         if renewal:
@@ -235,7 +238,7 @@ class Certificates(Phase):
 
         needs_restart = renewal and not CONTROLLER_CERTIFICATES.isdisjoint(signed)
         step = CONTROLLERS_JOB if needs_restart else INSTALL_JOB
-        job = Job(step, digest_items(signed.items()), InstallCertificates(signed, in_use(pki.ca)[0]), timeout=60)
+        job = Job(step, digest_items(signed.items()), InstallCertificates(signed, in_use(pki.ca)[0], key_set=key_set), timeout=60)
         await context.executor.run(host.name, job, reason=Reason.CERTIFICATE_FAILED, ends_action=True)
 
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:

@@ -7,38 +7,47 @@ of each kubelet. Everybody accepts them, because they come with a link to the fo
 The former CAs are dropped once a person has handed out the new kubeconfig and says so
 (`sealcluster.io/retire-authorities`). Then one control-plane host after another changes to the new ones. The API
 answers all the time, and no pod has to restart.
+
+With `sealcluster.io/rotate-all-keys`, the same rotation replaces the other keys too. The service-account key
+(`core.service_account_keys`) needs one more round of restarts before the kubelets. It ends with a backup.
 """
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
+from typing import Any
 
-from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION
+from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION, ROTATE_ALL_KEYS_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
 from sealcluster.core.authorities import certificates, in_use, rotating, without_former
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
-from sealcluster.core.ops import Job, TrustAuthorities
+from sealcluster.core.ops import Job, LoadServiceAccountKeys, TrustAuthorities
 from sealcluster.core.permits import CLUSTER_WORK, Input
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports import PKI
-from sealcluster.core.requests import UNLESS_RUNNING, with_served
-from sealcluster.core.state import RotationRecord, StateRecord
+from sealcluster.core.requests import retirement_value
+from sealcluster.core.service_account_keys import Stage, stage_of, with_successor_signing, without_former_key
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
+from sealcluster.phases.steps import rotation_start
 from sealcluster.phases.steps.kubelet_certificates import REQUEST_JOB, renew_kubelet
-from sealcluster.rules import waits
+from sealcluster.phases.steps.requests import record_refusal
+from sealcluster.rules import all_keys, waits
 from sealcluster.rules.certificates import (
     KUBELET_TRUST_JOB,
     RESTART_TIMEOUT,
+    SERVICE_ACCOUNT_JOB,
     TRUST_JOB,
     authority_files,
     expires_soon,
     hosts_with_old_authorities,
+    is_rotation_under_way,
     kubelet_fell_back,
     pending_restart_digest,
     retiring,
+    service_account_files,
     successor_digest,
 )
 from sealcluster.rules.commands import request_command
@@ -47,13 +56,19 @@ from sealcluster.rules.disruption import max_unavailable, reason_not_to_disrupt
 from sealcluster.rules.join import may_be_joining
 from sealcluster.rules.kubeadm_inputs import certificate_policy
 from sealcluster.rules.names import REACHABLE_API_SERVER, REPLACE_AUTHORITIES
-from sealcluster.rules.requests import requested
+from sealcluster.rules.registry_access import reason_to_wait_for_registry
+from sealcluster.rules.requests import REFUSE, reason_for_final_refusal, refuse, remedy_after_refusal, requested
 
 CREATE = ActionType("create", "create new CAs", Stops.NOTHING)
 CONTINUE = ActionType("continue", "add the request to the running rotation", Stops.NOTHING)
 RENEW = ActionType("renew", "renew the kubelet's certificates", Stops.NOTHING)
 RETIRE = ActionType("retire", "drop the old CAs", Stops.NOTHING)
 TRUST = ActionType("trust", "change to the new CAs", Stops.ETCD)
+RESUME = ActionType("resume", "continue the rotation of all keys", Stops.NOTHING)
+SIGN = ActionType("sign", "sign tokens with the new key", Stops.NOTHING)
+LOAD = ActionType("load", "restart with the new service-account key", Stops.API_SERVER)
+TOKENS = ActionType("tokens", "renew the tokens in Secrets", Stops.NOTHING)
+FINISH = ActionType("finish", "end the rotation of all keys", Stops.NOTHING)
 
 
 class ReplaceAuthorities(Phase):
@@ -64,24 +79,42 @@ class ReplaceAuthorities(Phase):
     permit = CLUSTER_WORK.also_during(Activity.REMOVAL).without(Input.HOST_FILES)
     milestone = True
     changes_nodes = True
-    exclusive_jobs = frozenset({REQUEST_JOB, KUBELET_TRUST_JOB, TRUST_JOB})
+    exclusive_jobs = frozenset({REQUEST_JOB, KUBELET_TRUST_JOB, TRUST_JOB, SERVICE_ACCOUNT_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Plan the current stage of a rotation: create the CAs, renew the kubelets, retire, or change the hosts."""
+        """Plan the current stage of a rotation, and refuse a request for all keys that cannot be served."""
         if view.pki is None or not view.initialized:
             return PhasePlan()
+        plan = self._plan_stage(view, view.pki)
+        annotation = ROTATE_ALL_KEYS_ANNOTATION
+        obstacle = all_keys.reason_to_refuse_all_keys(view)
+        why = obstacle if requested(view, annotation) else reason_for_final_refusal(view, annotation)
+        if why is None:
+            return plan
+        by_hand = f"rotate only the CAs and replace that key yourself; remove the annotation {annotation} if it is set"
+        remedy = by_hand if obstacle else remedy_after_refusal(view, annotation)
+        problem = Problem(Reason.PKI_INVALID, f"rotating all keys: {why}", phase=self.name, remedy=remedy, cluster=True)
+        return replace(plan, actions=(*plan.actions, *refuse(view, self.name, annotation, why)), problems=(*plan.problems, problem))
+
+    def _plan_stage(self, view: ClusterView, pki: PKI) -> PhasePlan:
+        """Plan what is next: create the keys, bring them into use, retire the former ones, or change the hosts."""
         rotation = view.state.rotation
-        request = requested(view, ROTATE_AUTHORITIES_ANNOTATION)
-        if request.endswith(UNLESS_RUNNING) and _is_under_way(view, view.pki):
-            return PhasePlan((Action(self.name, CONTINUE, why=f"{request} was requested"),), total=1)
-        if rotating(view.pki):
+        replaces_all_keys = rotating(pki) and stage_of(pki.sa) is not Stage.SETTLED
+        if replaces_all_keys and not rotation.unfinished:
+            return self._step(RESUME, "the records do not know of it")
+        joining = rotation_start.joining_request(view)
+        if joining and is_rotation_under_way(view):
+            return self._step(CONTINUE, f"{view.annotations[joining]} was requested")
+        if rotating(pki):
             if rotation.running:
-                return self._plan_renewals(view, view.pki)
+                return self._plan_signing(view, pki) or self._plan_renewals(view, pki)
             return PhasePlan((self._retire(view),), total=1)  # the removal of the former CAs was interrupted
         with_old_authorities = hosts_with_old_authorities(view)
         if with_old_authorities:
-            return self._plan_changes(view, with_old_authorities)
-        if rotation.running or request:
+            return self._plan_changes(view, with_old_authorities, TRUST)
+        if rotation.unfinished and not rotation.running:
+            return self._step(FINISH, "all keys are replaced", all_keys.reason_not_to_finish(view))
+        if rotation.running or rotation_start.next_request(view):
             return self._plan_creation(view)
         return PhasePlan()
 
@@ -90,11 +123,35 @@ class ReplaceAuthorities(Phase):
         if refusal := custom_ca_refusal(view):
             return PhasePlan(problems=(replace(refusal, phase=self.name),), total=1)
         waiting_for = view.first_unhealthy if are_cas_read(view) else READING
-        return PhasePlan((Action(self.name, CREATE, why="it was requested", waiting_for=waiting_for),), total=1)
+        begins_all_keys = rotation_start.next_request(view) == ROTATE_ALL_KEYS_ANNOTATION
+        if begins_all_keys and view.state.encryption.key:  # that key is older than the request, so another must follow
+            waiting_for = waiting_for or all_keys.ENCRYPTION_KEY
+        return self._step(CREATE, "it was requested", waiting_for)
+
+    def _step(self, kind: ActionType, why: str, waiting_for: Wait | None = None) -> PhasePlan:
+        """Plan one action that concerns no single host."""
+        return PhasePlan((Action(self.name, kind, why=why, waiting_for=waiting_for),), total=1)
 
     def _retire(self, view: ClusterView) -> Action:
-        """Plan the removal of the former CAs. It waits for joining and leaving hosts, which may still need them."""
-        return Action(self.name, RETIRE, why="nothing needs them any more", waiting_for=_join_or_removal(view))
+        """Plan the removal of the former keys. It waits for joining and leaving hosts, which may still need them."""
+        waiting_for = _join_or_removal(view) or reason_to_wait_for_registry(view) or all_keys.reason_to_keep_former_keys(view)
+        return Action(self.name, RETIRE, why="nothing needs them any more", waiting_for=waiting_for)
+
+    def _plan_signing(self, view: ClusterView, pki: PKI) -> PhasePlan | None:
+        """Plan the steps after which all API servers sign with the new service-account key. Return None if none is left.
+
+        They come before the kubelets, whose restart then gets every pod a token of the new key.
+        """
+        stage = stage_of(pki.sa)
+        if stage is Stage.SETTLED:
+            return None
+        waiting_for = _reason_to_await_control_plane(view) or all_keys.reason_to_await_api_servers(view)
+        hosts = all_keys.hosts_to_load_keys(view, pki)
+        if hosts and not waiting_for:
+            return self._plan_changes(view, hosts, LOAD)
+        if waiting_for or stage is Stage.ACCEPTED:
+            return self._step(SIGN, "all keys are rotated", waiting_for)
+        return None
 
     def _plan_renewals(self, view: ClusterView, pki: PKI) -> PhasePlan:
         """Plan new certificates for each kubelet, and after the last one the removal of the former CAs."""
@@ -107,15 +164,23 @@ class ReplaceAuthorities(Phase):
             return PhasePlan(actions, done=total - len(kubelets), total=total)
         if unrenewed is not None:
             return PhasePlan((replace(self._retire(view), waiting_for=waits.certificates(unrenewed)),), done=total, total=total)
+        if view.state.rotation.unfinished and not view.state.rotation.tokens_renewed_at:
+            return self._step(TOKENS, "the old key signed them", all_keys.reason_to_await_controllers(view))
         if retiring(view):
             return PhasePlan((self._retire(view),), done=total, total=total)
         return PhasePlan(problems=(self._awaiting_approval(view),), done=total, total=total)
 
     def _awaiting_approval(self, view: ClusterView) -> Problem:
         """Return the problem that asks a person to approve the removal of the former CAs."""
-        command = request_command(view, RETIRE_AUTHORITIES_ANNOTATION, view.state.rotation.request)
+        command = request_command(view, RETIRE_AUTHORITIES_ANNOTATION, retirement_value(view.state))
         text = "the old CAs are still accepted, with every kubeconfig that was copied before the rotation"
         remedy = f"once people and tools have the new kubeconfig, run: {command}"
+        if view.state.rotation.all_keys:
+            text = "the old CAs and keys are still accepted, with every kubeconfig and token from before the rotation"
+            remedy = f"once people and tools have the new kubeconfig and new tokens, run: {command}"
+        elif requested(view, ROTATE_ALL_KEYS_ANNOTATION):
+            text += "; the rotation of all keys cannot begin until they are retired"
+            remedy += "" if view.by_operator else ", then repeat this command"
         return Problem(Reason.AWAITING_APPROVAL, text, phase=self.name, remedy=remedy, cluster=True)
 
     def _renew_kubelets(self, view: ClusterView, hosts: list[HostView], unrenewed: str | None) -> Iterator[Action]:
@@ -146,10 +211,11 @@ class ReplaceAuthorities(Phase):
                 free_slots -= 1
             yield Action(self.name, RENEW, host.name, why=why, waiting_for=waiting_for, watch=(host.name,))
 
-    def _plan_changes(self, view: ClusterView, hosts: tuple[HostView, ...]) -> PhasePlan:
-        """Plan the change of these control-plane hosts to the new CAs, one after another."""
-        own_waits = {host.name: _change_waits_for(view, host) for host in hosts}
-        running = [action.host for action in view.running.values() if action.type is TRUST]
+    def _plan_changes(self, view: ClusterView, hosts: tuple[HostView, ...], kind: ActionType) -> PhasePlan:
+        """Plan the change of these control-plane hosts to the new CAs or the new service-account key, one after another."""
+        job = TRUST_JOB if kind is TRUST else SERVICE_ACCOUNT_JOB
+        own_waits = {host.name: _change_waits_for(view, host, kind, job) for host in hosts}
+        running = [action.host for action in view.running.values() if action.type is kind]
         ready = [host.name for host in hosts if not own_waits[host.name]]
         first = next(iter(running + ready), hosts[0].name)
         watch = tuple(host.name for host in view.joined_control_plane)
@@ -160,13 +226,13 @@ class ReplaceAuthorities(Phase):
                 waiting_for = waits.for_step(f"{first} to change", self.name, first)
             action = Action(
                 self.name,
-                TRUST,
+                kind,
                 host.name,
                 why="it still has the old ones",
                 waiting_for=waiting_for,
                 urgent=expires_soon(view, host),
                 watch=watch,
-                job=TRUST_JOB,
+                job=job,
             )
             actions.append(action)
         total = len(view.joined_control_plane)
@@ -177,14 +243,31 @@ class ReplaceAuthorities(Phase):
         executor = context.executor
         pki = view.pki
         assert pki is not None
-        if action.type is CREATE:
-            await executor.update_state(lambda state: _with_rotation_begun(view, state))
-            await executor.replace_pki(await context.certs.add_successors(pki, certificate_policy(view), custom=view.custom_cas.given))
+        if action.type is REFUSE:
+            await record_refusal(context, view, ROTATE_ALL_KEYS_ANNOTATION, action.why)
+        elif action.type is CREATE:
+            with_new_cas = await context.certs.add_successors(pki, certificate_policy(view), custom=view.custom_cas.given)
+            await rotation_start.begin(context, view, with_new_cas)
         elif action.type is CONTINUE:
-            await executor.update_state(lambda state: _with_request_added(view, state))
+            await rotation_start.add_request(context, view)
+        elif action.type is RESUME:
+            await rotation_start.resume(context, view, pki)
+        elif action.type is SIGN:
+            await executor.replace_pki(replace(pki, sa=with_successor_signing(pki.sa)))
+        elif action.type is LOAD:
+            load = LoadServiceAccountKeys(service_account_files(pki))
+            job = Job(SERVICE_ACCOUNT_JOB, all_keys.stage_digest(pki), load, timeout=RESTART_TIMEOUT)
+            await executor.run(action.host, job, reason=Reason.CERTIFICATE_FAILED)
+        elif action.type is TOKENS:
+            names = await executor.workload.renew_tokens(context.certs.token_key_id(pki))
+            await _record(context, tokens_renewed_at=context.clock.now(), token_secrets=names[: all_keys.LISTED_SECRETS + 1])
         elif action.type is RETIRE:
-            await executor.update_state(lambda state: replace(state, rotation=replace(state.rotation, running=False)))
-            await executor.replace_pki(without_former(pki))
+            if view.state.rotation.all_keys:
+                await executor.workload.delete_bootstrap_tokens()
+            await _record(context, running=False)
+            await executor.replace_pki(replace(without_former(pki), sa=without_former_key(pki.sa)))
+        elif action.type is FINISH:
+            await _record(context, unfinished=False)
         elif action.type is RENEW:
             host = view.hosts[action.host]
             new_ca = certificates(pki.ca)[1]
@@ -204,9 +287,20 @@ class ReplaceAuthorities(Phase):
         return [host.name for host in view().control_plane]
 
 
-def _is_under_way(view: ClusterView, pki: PKI) -> bool:
-    """Return whether a rotation has begun, and not every control-plane host has changed to the new CAs yet."""
-    return view.state.rotation.running or rotating(pki) or bool(hosts_with_old_authorities(view))
+async def _record(context: Context, **changes: Any) -> None:
+    """Change these fields in the record of the rotation."""
+    await context.executor.update_state(lambda state: replace(state, rotation=replace(state.rotation, **changes)))
+
+
+def _reason_to_await_control_plane(view: ClusterView) -> Wait | None:
+    """Return the wait for a control-plane host that is not known to have restarted with its new certificates."""
+    for host in view.control_plane:
+        if host.set_aside and view.joined(host):
+            return waits.maintenance(host.name)
+        if host.facts is None and host.entry is not None:
+            return waits.answer(host.name)
+    unrenewed = _unrenewed_control_plane_host(view)
+    return None if unrenewed is None else waits.certificates(unrenewed)
 
 
 def _join_or_removal(view: ClusterView) -> Wait | None:
@@ -237,8 +331,8 @@ def _first_unready_node(view: ClusterView) -> str | None:
     return None
 
 
-def _change_waits_for(view: ClusterView, host: HostView) -> Wait | None:
-    """Return what the change of a control-plane host to the new CAs waits for, apart from its turn.
+def _change_waits_for(view: ClusterView, host: HostView, kind: ActionType, job: str) -> Wait | None:
+    """Return what the change of a control-plane host to new keys waits for, apart from its turn.
 
     It does not wait for certificates that are only due. They are renewed afterwards.
     """
@@ -248,32 +342,10 @@ def _change_waits_for(view: ClusterView, host: HostView) -> Wait | None:
         if kubelet_fell_back(view, other) and not view.failing(other):
             return waits.for_step(f"the kubelet's certificates on {other.name}", "kubelet-certificates", other.name)
     if expires_soon(view, host):
-        return reason_not_to_disrupt(view, host, TRUST.stops, urgent=True)
+        return reason_not_to_disrupt(view, host, kind.stops, urgent=True)
     if updating := view.updates.updating_control_plane:
         return waits.update(updating)
-    begun = host.facts is not None and TRUST_JOB in host.facts.journal
+    begun = host.facts is not None and job in host.facts.journal
     if not begun and host.name not in view.cluster.ready_control_plane:
         return waits.ITS_API_SERVER
-    return reason_not_to_disrupt(view, host, TRUST.stops)
-
-
-def _with_rotation_begun(view: ClusterView, state: StateRecord) -> StateRecord:
-    """Return the state record with a running rotation that serves the request."""
-    request = requested(view, ROTATE_AUTHORITIES_ANNOTATION)
-    if not request:  # it was recorded before a crash
-        return state
-    # A command sets these annotations, and may end, or Git may remove them, before the former CAs can end.
-    retire = request.endswith(UNLESS_RUNNING) and view.annotations.get(RETIRE_AUTHORITIES_ANNOTATION) == request
-    record = RotationRecord(request, running=True, retire=retire)
-    return replace(with_served(state, ROTATE_AUTHORITIES_ANNOTATION, request), rotation=record)
-
-
-def _with_request_added(view: ClusterView, state: StateRecord) -> StateRecord:
-    """Return the state record in which the running rotation also serves the new request.
-
-    The rotation then removes the former CAs if the request asks for that.
-    """
-    request = view.annotations[ROTATE_AUTHORITIES_ANNOTATION]
-    retire = state.rotation.retire or view.annotations.get(RETIRE_AUTHORITIES_ANNOTATION) == request
-    rotation = replace(state.rotation, retire=retire)
-    return replace(with_served(state, ROTATE_AUTHORITIES_ANNOTATION, request), rotation=rotation)
+    return reason_not_to_disrupt(view, host, kind.stops)

@@ -4,13 +4,11 @@ Every API server must be able to read what the others write. So all of them get 
 they encrypt with it, then all Secrets are written again. Former keys stay: snapshots of etcd need them.
 """
 
-import re
 from dataclasses import replace
 
 from sealcluster.api import ROTATE_ENCRYPTION_KEY_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.host_view import HostView
-from sealcluster.core.images import version_numbers
 from sealcluster.core.permits import CLUSTER_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.requests import with_served
@@ -20,10 +18,9 @@ from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.requests import record_refusal
 from sealcluster.pki.encryption import key_names, with_first_key, with_key
-from sealcluster.render.kubeadm.hardening import RELOAD_SINCE
 from sealcluster.rules import waits
 from sealcluster.rules.drift_repair import REWRITE_JOB
-from sealcluster.rules.encryption import encryption_files_to_rewrite
+from sealcluster.rules.encryption import encryption_files_to_rewrite, next_key_name, reason_to_keep_key
 from sealcluster.rules.join import may_be_joining
 from sealcluster.rules.requests import REFUSE, reason_for_final_refusal, refuse, remedy_after_refusal, requested
 
@@ -54,7 +51,7 @@ class ReplaceEncryptionKey(Phase):
         new_key = view.state.encryption.key
         if not new_key and not requested(view, ROTATE_ENCRYPTION_KEY_ANNOTATION):
             return PhasePlan(problems=self._final_refusal(view))
-        why_not = reason_to_refuse(view)
+        why_not = reason_to_keep_key(view)
         if why_not is not None:
             withdrawal = f"remove the annotation {ROTATE_ENCRYPTION_KEY_ANNOTATION}"
             remedy = f"replace it by hand (docs/security.md), or {withdrawal}"
@@ -95,7 +92,7 @@ class ReplaceEncryptionKey(Phase):
             await record_refusal(context, view, ROTATE_ENCRYPTION_KEY_ANNOTATION, action.why)
         elif action.type is ADD:
             if not new_key:
-                new_key = _next_key_name(key_names(stored))
+                new_key = next_key_name(view)
                 await _record_begin(context, view, new_key)
             await executor.replace_encryption(stored, with_key(stored, new_key, context.certs.encryption_key()))
         elif action.type is USE:
@@ -112,17 +109,6 @@ async def _record_begin(context: Context, view: ClusterView, new_key: str) -> No
     await context.executor.update_state(
         lambda state: replace(with_served(state, ROTATE_ENCRYPTION_KEY_ANNOTATION, request), encryption=record),
     )
-
-
-def reason_to_refuse(view: ClusterView) -> str | None:
-    """Return why SealCluster cannot replace the key, or None if it can."""
-    if not view.state.hardened:
-        return "SealCluster did not configure this cluster to encrypt Secrets"
-    if view.pki is None or not view.pki.encryption or not key_names(view.pki.encryption):
-        return f"the Secret {view.name}-encryption was changed, and its first provider for Secrets has no keys"
-    if version_numbers(view.running_version)[:2] < (1, RELOAD_SINCE):
-        return f"API servers before v1.{RELOAD_SINCE} load new keys only when they restart"
-    return None
 
 
 def _reason_to_await_reload(view: ClusterView) -> Wait | None:
@@ -146,10 +132,3 @@ def _has_loaded_keys(view: ClusterView, host: HostView) -> bool:
     if host.facts is None or encryption_files_to_rewrite(view, host):
         return False
     return view.seconds_since(host, REWRITE_JOB) >= RELOAD
-
-
-def _next_key_name(names: tuple[str, ...]) -> str:
-    """Return ``key<N>`` with the number after the highest one among these names."""
-    matches = (re.fullmatch(r"key(\d{1,9})", name) for name in names)
-    numbers = [int(match.group(1)) for match in matches if match is not None]
-    return f"key{max(numbers, default=0) + 1}"

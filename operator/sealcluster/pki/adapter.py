@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import hashlib
 import re
 import secrets
 from collections.abc import Callable, Mapping
@@ -18,7 +19,7 @@ from sealcluster.core.kubeconfigs import one_line
 from sealcluster.core.ports import PKI, CertificatePolicy, NodeIdentity
 from sealcluster.core.renewal import renewal_time
 from sealcluster.pki.authority import Authority, discovery_hash, is_successor
-from sealcluster.pki.bundle import ClusterPKI, add_successors, create_pki, load_pki
+from sealcluster.pki.bundle import ClusterPKI, add_successors, create_pki, create_service_account_key, load_pki
 from sealcluster.pki.chains import to_pem
 from sealcluster.pki.encryption import new_encryption, new_key
 from sealcluster.pki.inspection import is_signed_by, problems, read_certificate
@@ -45,7 +46,7 @@ class Certificates:
 
     async def create(self, policy: CertificatePolicy, custom: Mapping[str, tuple[str, str]] | None = None) -> PKI:
         created = await asyncio.to_thread(create_pki, _time(self._clock()), timedelta(seconds=policy.ca_validity_seconds), custom=custom)
-        return PKI(**created.pairs(), registry_password=secrets.token_urlsafe(24), encryption=new_encryption())
+        return PKI(**created.pairs(), registry_password=self.registry_password(), encryption=new_encryption())
 
     async def add_successors(self, pki: PKI, policy: CertificatePolicy, custom: Mapping[str, tuple[str, str]] | None = None) -> PKI:
         validity = timedelta(seconds=policy.ca_validity_seconds)
@@ -56,6 +57,17 @@ class Certificates:
 
     def succeeds(self, pair: tuple[str, str], certificate: str) -> bool:
         return is_successor(pair, certificate)
+
+    async def service_account_key(self) -> tuple[str, str]:
+        return await asyncio.to_thread(create_service_account_key)
+
+    def token_key_id(self, pki: PKI) -> str:
+        """The SHA-256 of the public key in DER, as Kubernetes writes it into the header field `kid`."""
+        der = base64.b64decode("".join(_loaded(pki).sa[0].splitlines()[1:-1]))
+        return base64.urlsafe_b64encode(hashlib.sha256(der).digest()).decode().rstrip("=")
+
+    def registry_password(self) -> str:
+        return secrets.token_urlsafe(24)
 
     def encryption_key(self) -> str:
         return new_key()

@@ -1,7 +1,7 @@
 """Signatures of backups (Ed25519). age hides a backup, but everybody who knows a recipient's public key can make one.
 
-The signing key is derived from the cluster's service-account key. Every cluster has one, no rotation changes it, and
-whoever holds it can act as anybody in the cluster anyway. So users fetch the public key once.
+The signing key is derived from the cluster's service-account key. Every cluster has one, and whoever holds it can act as
+anybody in the cluster anyway. So users fetch the public key once, and again after a rotation of all keys.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_der_public_key
 
 from sealcluster.core.ports import PKI
+from sealcluster.core.service_account_keys import signing_key
 
 _PURPOSE = b"sealcluster backup signing key 1"
 """Never change it: the public keys that users keep would no longer fit."""
@@ -23,12 +24,12 @@ _PURPOSE = b"sealcluster backup signing key 1"
 
 def sign(pki: PKI, text: bytes) -> str:
     """Return the cluster's signature of the text, in base64."""
-    return base64.b64encode(_private_key(pki.sa[1]).sign(text)).decode()
+    return base64.b64encode(_private_key(signing_key(pki.sa)).sign(text)).decode()
 
 
 def public_key(pki: PKI) -> str:
     """Return the key that verifies the cluster's signatures: its SubjectPublicKeyInfo in base64, as in a PEM file."""
-    encoded = _private_key(pki.sa[1]).public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
+    encoded = _private_key(signing_key(pki.sa)).public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
     return base64.b64encode(encoded).decode()
 
 

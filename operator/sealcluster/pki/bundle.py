@@ -16,6 +16,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import PKI
+from sealcluster.core.service_account_keys import signing_key
 from sealcluster.pki.authority import Authority, create_authority, custom_authority, load_authority
 from sealcluster.pki.chains import Chain
 from sealcluster.pki.keys import KeyAlgorithm, generate_rsa_key, key_pem, public_key_of, public_pem
@@ -62,8 +63,13 @@ def create_pki(
     ca, etcd, proxy = (
         given.get(name) or create_authority(name, common_name, validity, now, algorithm) for name, common_name in _COMMON_NAMES.items()
     )
-    sa = generate_rsa_key()
-    return ClusterPKI(ca, etcd, proxy, (public_pem(sa.public_key()).decode(), key_pem(sa).decode()))
+    return ClusterPKI(ca, etcd, proxy, create_service_account_key())
+
+
+def create_service_account_key() -> tuple[str, str]:
+    """Create the public and the private key for service-account tokens."""
+    key = generate_rsa_key()
+    return public_pem(key.public_key()).decode(), key_pem(key).decode()
 
 
 def add_successors(pki: PKI, now: datetime, validity: timedelta, custom: Pairs | None = None) -> PKI:
@@ -95,7 +101,7 @@ def load_pki(pairs: Pairs) -> ClusterPKI:
             remedy="restore it from a backup or from /etc/kubernetes/pki of a control-plane host; a running cluster never gets a new CA unasked",
         )
     ca, etcd, proxy = (load_authority(name, pairs[name]) for name in _COMMON_NAMES)
-    sa = public_key_of(pairs["sa"][1].encode(), "the service accounts ('sa')")
+    sa = public_key_of(signing_key(pairs["sa"]).encode(), "the service accounts ('sa')")
     if not isinstance(sa, rsa.RSAPublicKey):
         raise TerminalError("reading the key of the service accounts ('sa'): it is not RSA", reason=Reason.PKI_INVALID)
     return ClusterPKI(ca, etcd, proxy, (public_pem(sa).decode(), pairs["sa"][1]))

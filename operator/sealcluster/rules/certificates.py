@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 from functools import lru_cache
 
-from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION
-from sealcluster.core.authorities import AUTHORITY_PATHS, certificates, in_use, replaced, rotating
+from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION, ROTATE_ALL_KEYS_ANNOTATION
+from sealcluster.core.authorities import AUTHORITY_PATHS, certificates, in_use, replaced, rotating, without_former
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import ROOTFS_PARTS_JOB
@@ -13,10 +13,13 @@ from sealcluster.core.key_files import successor_files
 from sealcluster.core.ops import File
 from sealcluster.core.ports import PKI
 from sealcluster.core.renewal import is_due
+from sealcluster.core.requests import UNLESS_RUNNING, retirement_value
+from sealcluster.core.service_account_keys import Stage, stage_of
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.documents import render_csr
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
 from sealcluster.rules.names import REPLACE_AUTHORITIES, digest_of
+from sealcluster.rules.requests import requested
 
 TRUST_JOB = "trust-authorities"
 """Journal step: the change of a host to new CAs, which ends with a restart of its control plane."""
@@ -26,6 +29,8 @@ RESTART_CONTROLLERS_JOB = "restart-controllers"
 """Journal step: the restart that must follow, with the same digest."""
 KUBELET_TRUST_JOB = "kubelet-certificates"
 """Journal step: the change of a kubelet to the new CA during a rotation."""
+SERVICE_ACCOUNT_JOB = "service-account-keys"
+"""Journal step: the restart with which a host loads a stage of the service-account key."""
 API_SERVER_JOB = "restart-api-server"
 """Journal step: the restart of an API server before the certificate in its memory expires."""
 RESTART_TIMEOUT = 400.0
@@ -47,8 +52,32 @@ def authority_files(pki: PKI) -> tuple[File, ...]:
         certificate, key = in_use(authority)
         files += [_pki_file(f"{name}.crt", certificate, 0o644), _pki_file(f"{name}.key", key)]
     files += [File(path, text.encode(), 0o600) for path, text in successor_files(pki).items()]
+    return (*files, *service_account_files(pki))
+
+
+def service_account_files(pki: PKI) -> tuple[File, File]:
+    """Return the files with the public and the private service-account keys, in the order in which they must be written."""
     public, private = pki.sa
-    return (*files, _pki_file("sa.pub", public, 0o644), _pki_file("sa.key", private))
+    return _pki_file("sa.pub", public, 0o644), _pki_file("sa.key", private)
+
+
+def has_other_service_account_key(host: HostView, pki: PKI) -> bool:
+    """Return whether the host's file is not that of the present stage, while the service-account key is replaced."""
+    if host.facts is None or stage_of(pki.sa) is Stage.SETTLED:
+        return False
+    _, wanted = service_account_files(pki)
+    found = host.facts.files.get(wanted.path)
+    return found is not None and found.actual != digest_of(wanted)
+
+
+def new_key_set(pki: PKI, *, renewal: bool) -> str:
+    """Return the name of the new leaf keys that a host's next certificates are for; empty if it keeps its keys.
+
+    A new CA must never certify a key that is older than itself: a server shows its certificate to whoever has copied
+    the key. A host that has not joined may have such keys even after the rotation.
+    """
+    may_have_older_keys = rotating(pki) if renewal else replaced(pki)
+    return digest(in_use(without_former(pki).ca)[0])[-16:] if may_have_older_keys else ""
 
 
 def _pki_file(name: str, text: str, mode: int = 0o600) -> File:
@@ -95,12 +124,24 @@ def hosts_with_old_authorities(view: ClusterView) -> tuple[HostView, ...]:
     return tuple(host for host in observed if not _uses_current_authorities(host, view.pki))
 
 
+def is_rotation_under_way(view: ClusterView) -> bool:
+    """Return whether a rotation has begun, and one of its steps is left."""
+    if view.state.rotation.running or view.state.rotation.unfinished:
+        return True
+    has_former_authorities = view.pki is not None and rotating(view.pki)
+    return has_former_authorities or bool(hosts_with_old_authorities(view))
+
+
 def retiring(view: ClusterView) -> bool:
     """Return whether a person has approved the removal of the former CAs, and these are still stored."""
     if view.pki is None:
         return False
     rotation = view.state.rotation
-    annotated = view.annotations.get(RETIRE_AUTHORITIES_ANNOTATION) == rotation.request
+    value = view.annotations.get(RETIRE_AUTHORITIES_ANNOTATION)
+    # A command that retires all keys also ends the rotation behind which its own one waits.
+    next_request = requested(view, ROTATE_ALL_KEYS_ANNOTATION)
+    is_overtaken = value == next_request and next_request.endswith(UNLESS_RUNNING)
+    annotated = is_overtaken or value == retirement_value(view.state)
     removal_began = not rotation.running  # the record changes before the stored CAs do
     approved = removal_began or rotation.retire or annotated
     return approved and rotating(view.pki)
@@ -143,7 +184,10 @@ def _new_authority_digests(pki: PKI) -> Mapping[str, str]:
 
 def certificates_ready(view: ClusterView, host: HostView) -> bool:
     """Return whether the control-plane host has all its certificates, and the CAs in use."""
-    return view.pki is not None and not host.missing_certificates and _uses_current_authorities(host, view.pki)
+    if view.pki is None or host.missing_certificates:
+        return False
+    would_join_with_former_key = has_other_service_account_key(host, view.pki) and not view.joined(host)
+    return _uses_current_authorities(host, view.pki) and not would_join_with_former_key
 
 
 def expires_soon(view: ClusterView, host: HostView) -> bool:

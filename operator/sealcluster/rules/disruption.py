@@ -29,7 +29,13 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import INIT_CRI
-from sealcluster.rules.certificates import API_SERVER_JOB, RESTART_CONTROLLERS_JOB, TRUST_JOB, hosts_with_old_authorities
+from sealcluster.rules.certificates import (
+    API_SERVER_JOB,
+    RESTART_CONTROLLERS_JOB,
+    SERVICE_ACCOUNT_JOB,
+    TRUST_JOB,
+    hosts_with_old_authorities,
+)
 from sealcluster.rules.gates import reason_to_await_gates
 from sealcluster.rules.host_removal import ETCD_JOB
 from sealcluster.rules.names import REPLACE_MEMBER, running_job
@@ -47,6 +53,7 @@ _STOPPING_JOBS = (
     RESTART_CONTROLLERS_JOB,
     API_SERVER_JOB,
     TRUST_JOB,
+    SERVICE_ACCOUNT_JOB,
     MOVE_JOB,
     DEFRAGMENT_JOB,
 )

@@ -1,14 +1,18 @@
 """Decide which keys a control-plane host needs for the encryption of Secrets in etcd."""
 
+import re
+
 from sealcluster.api import SealClusterSpec
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.host_view import HostView
+from sealcluster.core.images import version_numbers
 from sealcluster.core.ops import File
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.pki.encryption import key_names
 from sealcluster.render.foreign_cluster import StaticPod, component, extra_volumes
-from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
+from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH, RELOAD_SINCE
 from sealcluster.rules.names import digest_of
 
 
@@ -76,3 +80,22 @@ def lost_keys_message(view: ClusterView) -> str:
 def lost_keys_remedy(view: ClusterView) -> str:
     """Return the remedy for a hardened cluster whose encryption keys are lost."""
     return f"restore it from a backup, or from {ENCRYPTION_PATH} of a control-plane host (key encryption.yaml)"
+
+
+def reason_to_keep_key(view: ClusterView) -> str | None:
+    """Return why SealCluster cannot replace the key, or None if it can."""
+    if not view.state.hardened:
+        return "SealCluster did not configure this cluster to encrypt Secrets"
+    if view.pki is None or not view.pki.encryption or not key_names(view.pki.encryption):
+        return f"the Secret {view.name}-encryption was changed, and its first provider for Secrets has no keys"
+    if version_numbers(view.running_version)[:2] < (1, RELOAD_SINCE):
+        return f"API servers before v1.{RELOAD_SINCE} load new keys only when they restart"
+    return None
+
+
+def next_key_name(view: ClusterView) -> str:
+    """Return ``key<N>`` with the number after the highest one among the names of the cluster's keys."""
+    assert view.pki is not None
+    matches = (re.fullmatch(r"key(\d{1,9})", name) for name in key_names(view.pki.encryption))
+    numbers = [int(match.group(1)) for match in matches if match is not None]
+    return f"key{max(numbers, default=0) + 1}"

@@ -21,6 +21,7 @@ from sealcluster.core.objects import short_list
 from sealcluster.core.plan import Hold, Problem
 from sealcluster.core.ports import PKI
 from sealcluster.core.requests import open_request, with_refusal, with_served_digests
+from sealcluster.core.service_account_keys import Stage, signing_key, stage_of
 from sealcluster.core.state import Refusal, StateRecord, Step
 from sealcluster.core.view import ClusterView
 from sealcluster.rules import waits
@@ -80,10 +81,11 @@ def spec_parts(spec: SealClusterSpec) -> dict[str, str]:
 @lru_cache(8)
 def key_parts(pki: PKI) -> dict[str, str]:
     """Return the digests of the keys that can change."""
+    signer = "new" if stage_of(pki.sa) is Stage.SIGNING else ""  # the stage before has the same public keys
     return {
         AUTHORITIES: _short_digest([pki.ca[0], pki.etcd[0], pki.proxy[0]]),
         ENCRYPTION: _short_digest(pki.encryption),
-        _SERVICE_ACCOUNTS: _short_digest(pki.sa[0]),
+        _SERVICE_ACCOUNTS: _short_digest(pki.sa[0] + signer),
     }
 
 
@@ -163,7 +165,7 @@ def seen_by_hosts(view: ClusterView) -> list[Generation]:
         else:
             of_workers.add((generation, generation.proof))  # generations compare equal whatever their proofs
     if view.pki is not None:
-        secret = view.pki.sa[1]
+        secret = signing_key(view.pki.sa)
         trusted |= {generation for generation, proof in of_workers if generation.proven(secret).proof == proof}
     return sorted(filter(None, trusted), key=lambda generation: (generation.number, str(generation)), reverse=True)
 

@@ -6,7 +6,7 @@ The handover needs a working operator, but neither healthy applications nor heal
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from sealcluster.api import ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION, AddOnState, SealCluster, SealClusterSpec
+from sealcluster.api import ROTATE_ENCRYPTION_KEY_ANNOTATION, AddOnState, SealCluster, SealClusterSpec
 from sealcluster.api.built_in import OPERATOR, own_version
 from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity, cluster_activities
@@ -15,6 +15,7 @@ from sealcluster.core.identity import AGENT, IDENTITY
 from sealcluster.core.objects import field_at, short_list
 from sealcluster.core.paths import OPERATOR_NAMESPACE
 from sealcluster.core.plan import Action, PhasePlan, Problem
+from sealcluster.core.requests import ROTATIONS
 from sealcluster.core.sides import Texts, operator_spec
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
@@ -84,7 +85,7 @@ def _is_held_up(action: Action, silent: Collection[str]) -> bool:
 
 def requests_for_operator(annotations: Mapping[str, str]) -> dict[str, str]:
     """Return those requests of a command that the operator must get too, because they may not have begun. It serves none twice."""
-    return {key: text for key, text in annotations.items() if key in (ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION)}
+    return {key: text for key, text in annotations.items() if key in (*ROTATIONS, ROTATE_ENCRYPTION_KEY_ANNOTATION)}
 
 
 def _is_unfinished(plan: PhasePlan | None) -> bool:

@@ -8,6 +8,8 @@ from typing import Any
 from sealcluster.api import (
     POWER_ANNOTATION,
     RETRY_ANNOTATION,
+    ROTATE_ALL_KEYS_ANNOTATION,
+    ROTATE_AUTHORITIES_ANNOTATION,
     ConditionStatus,
     ConditionType,
     RequestState,
@@ -74,14 +76,27 @@ def patience(status: SealClusterStatus, asked: Mapping[str, str], settling: floa
 
 def _serves(request: RequestStatus, asked: Mapping[str, str]) -> bool:
     """Return True if this request is one of the command's, or a rotation that it has joined."""
+    joins_any_rotation = asked.get(ROTATE_AUTHORITIES_ANNOTATION, "").endswith(UNLESS_RUNNING)
+    has_begun = request.state in (RequestState.RUNNING, RequestState.DONE)
+    if request.annotation == ROTATE_ALL_KEYS_ANNOTATION and joins_any_rotation:
+        return has_begun
     value = asked.get(request.annotation, "")
     return request.value == shorten(value, LONGEST) or value.endswith(UNLESS_RUNNING)
 
 
+def left_to_user(requests: Sequence[RequestStatus] | None, asked: Mapping[str, str]) -> list[str]:
+    """Return the lines that tell what the user must change after the command's requests; none if there is nothing."""
+    tasks = [f"- {task}" for request in requests or () if _serves(request, asked) for task in request.follow_up or ()]
+    return ["the keys are replaced; after a leak, this is left for you to do (docs/leaks.md):", *tasks] if tasks else []
+
+
 def undone_request(requests: Sequence[RequestStatus] | None, asked: Mapping[str, str]) -> str:
     """Return why a command has failed although the cluster is Ready; empty if all its requests are done."""
+    listed = {request.annotation for request in requests or ()}
+    if ROTATE_ALL_KEYS_ANNOTATION in asked.keys() - listed:
+        return f"the request {ROTATE_ALL_KEYS_ANNOTATION} was not carried out: the operator may be older than this command"
     for annotation in filter(asked.get, REQUESTS) if requests else ():  # an operator of an earlier release lists none
-        ours = [request for request in requests or () if request.annotation == annotation and _serves(request, asked)]
+        ours = [request for request in requests or () if _serves(request, {annotation: asked[annotation]})]
         if not ours:
             return f"the request {annotation} was not carried out: another value has taken its place"
         if ours[-1].state is not RequestState.DONE:

@@ -7,8 +7,8 @@ from sealcluster.api.remedies import ManagedBy
 from sealcluster.api.validation.spec import validate
 from sealcluster.core.activities import running_restore
 from sealcluster.core.view import ClusterView
-from sealcluster.phases.replace_encryption_key import reason_to_refuse
 from sealcluster.rules.commands import Offer
+from sealcluster.rules.encryption import reason_to_keep_key
 from sealcluster.rules.etcd.restore_checks import obstacle
 
 
@@ -28,4 +28,4 @@ def acceptable(view: ClusterView, remedy: str) -> str:
     is_new = restore != running_restore(view.state)  # one that has begun is not judged again
     if restore and is_new and (found := obstacle(then, restore)):
         return f"{remedy.otherwise}; a restore would be refused now ({found.why})"
-    return remedy.otherwise if ROTATE_ENCRYPTION_KEY_ANNOTATION in remedy.annotations and reason_to_refuse(then) else remedy
+    return remedy.otherwise if ROTATE_ENCRYPTION_KEY_ANNOTATION in remedy.annotations and reason_to_keep_key(then) else remedy

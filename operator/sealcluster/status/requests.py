@@ -8,17 +8,18 @@ from sealcluster.api import (
     POWER_ANNOTATION,
     REPAIR_ANNOTATION,
     RESTORE_ANNOTATION,
+    ROTATE_ALL_KEYS_ANNOTATION,
     ROTATE_AUTHORITIES_ANNOTATION,
     ROTATE_ENCRYPTION_KEY_ANNOTATION,
     SNAPSHOT_ANNOTATION,
     RequestState,
     RequestStatus,
 )
-from sealcluster.core.authorities import rotating
-from sealcluster.core.requests import REQUESTS, latest, refusal_of
+from sealcluster.core.requests import REQUESTS, ROTATIONS, latest, refusal_of
 from sealcluster.core.state import Step
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.certificates import hosts_with_old_authorities
+from sealcluster.rules.all_keys import follow_up
+from sealcluster.rules.certificates import is_rotation_under_way
 from sealcluster.rules.etcd.restore import RESTORE_JOB, control_plane_on_record, restore_digest
 from sealcluster.rules.etcd.snapshots import open_request
 from sealcluster.rules.power.outages import step_after_freeing
@@ -44,6 +45,8 @@ def _entries(view: ClusterView, annotation: str, before: Sequence[RequestStatus]
             entry = done  # a later repair of that host is not this request's
         if entry.state is RequestState.DONE and entry not in before and (names := _unobserved(view, annotation)):
             entry = _entry(annotation, began, RequestState.RUNNING, f"its result cannot be observed on {names}")
+        if annotation == ROTATE_ALL_KEYS_ANNOTATION and entry.state is RequestState.DONE:
+            entry = entry.model_copy(update={"follow_up": tuple(shorten(text, LONGEST) for text in follow_up(view))})
         yield entry
     why = refusal.why if refusal is not None else ""
     if waiting := requested(view, annotation):
@@ -76,8 +79,8 @@ def _state(view: ClusterView, annotation: str) -> RequestState:
         if record.restore.aborted:
             return RequestState.ABORTED
         running = view.restoring
-    elif annotation == ROTATE_AUTHORITIES_ANNOTATION:
-        running = record.rotation.running or (view.pki is not None and rotating(view.pki)) or bool(hosts_with_old_authorities(view))
+    elif annotation in ROTATIONS:
+        running = is_rotation_under_way(view)
     elif annotation == ROTATE_ENCRYPTION_KEY_ANNOTATION:
         running = bool(record.encryption.key)
     elif annotation == REPAIR_ANNOTATION:

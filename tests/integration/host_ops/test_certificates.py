@@ -1,6 +1,7 @@
 """Keys are made on the machine and stay there; certificates come to them."""
 
 import asyncio
+import base64
 import shutil
 
 import pytest
@@ -135,3 +136,33 @@ async def test_somebody_elses_kubeconfig_stays(m1, admin):
     copy.unlink()
     await done(m1, InstallCertificates({"admin.conf": "CERT again\n"}, "CA"))
     assert not copy.exists()
+
+
+@pytest.mark.skipif(not shutil.which("openssl"), reason="the stand-in for kubeadm makes keys with openssl")
+async def test_a_rotation_makes_new_keys_once_and_installs_them_with_their_certificates(m1, kubeadm):
+    async def ask(key_set=""):
+        return requests((await done(m1, GenerateCSRs(ROOT, CONFIG, (CA,), key_set))).output)
+
+    key, config = m1.file("/etc/kubernetes/pki/etcd/server.key"), m1.file("/etc/kubernetes/admin.conf")
+    names = ("etcd/server", "admin.conf")
+    old = await ask()
+    await done(m1, InstallCertificates(dict.fromkeys(names, "OLD\n"), "CA", "https://own:6443"))
+    old_key, new = key.read_bytes(), await ask("one")
+    assert not set(new.values()) & set(old.values()), "not even for keys that only waited"
+    assert key.read_bytes() == old_key
+
+    install = InstallCertificates(dict.fromkeys(names, "NEW\n"), "CA", key_set="one")
+    await done(m1, install)
+    key.with_suffix(".crt").write_text("OLD\n")  # as if the power had failed between the two renames
+    assert await ask("one") == new
+    await done(m1, install)
+    assert key.with_suffix(".crt").read_text() == "NEW\n"
+    assert await public_of_key(key.read_bytes()) == await public_of_request(new["etcd/server"])
+    embedded = base64.b64decode(config.read_text().partition("client-key-data:")[2].split()[0])
+    assert await public_of_key(embedded) == await public_of_request(new["admin.conf"])
+    assert "server: https://own:6443" in config.read_text()
+    assert {file.stat().st_mode & 0o777 for file in (key, config)} == {0o600}
+
+    renewal = await ask()
+    assert all(renewal[name] == new[name] for name in names)
+    assert (await do(m1, install)).rc == 66, "the set is gone"

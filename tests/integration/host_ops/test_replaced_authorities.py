@@ -1,12 +1,20 @@
 """Hosts change to new certificate authorities."""
 
+import json
 import shutil
 
 import pytest
 
 from integration.host_ops.test_certificates import public_of_key, public_of_request, requests
 from integration.host_ops.test_updates import calls  # noqa: F401 - a fixture
-from sealcluster.core.ops import ConnectKubelet, File, InstallKubeletCertificates, RequestKubeletCertificates, TrustAuthorities
+from sealcluster.core.ops import (
+    ConnectKubelet,
+    File,
+    InstallKubeletCertificates,
+    LoadServiceAccountKeys,
+    RequestKubeletCertificates,
+    TrustAuthorities,
+)
 from sealcluster.core.ports import FactsQuery
 from sshkit.ops import CONFIG, ROOT, do, done
 
@@ -86,6 +94,7 @@ esac
     kubectl = f"""#!/bin/sh
 case "$*" in
 *" get configmap cluster-info"*) cat {root}/cluster-info ;;
+*" patch configmap extension-apiserver-authentication "*) cp in/patch {root}/patch ;;
 *" replace "*) cat >{root}/replaced && mv {root}/replaced {root}/cluster-info ;;
 esac
 """
@@ -112,6 +121,20 @@ async def test_a_control_plane_host_restarts_with_the_new_ones(control_plane):
     before = control_plane.file("/cluster-info").stat().st_ino
     await done(control_plane, op)
     assert control_plane.file("/cluster-info").stat().st_ino == before, "it was right already"
+
+
+async def test_aggregated_api_servers_are_left_with_only_the_new_ones(control_plane):
+    ca, proxy = (f"-----BEGIN CERTIFICATE-----\n{body}\n-----END CERTIFICATE-----\n" for body in ("Y2E=", "cHJveHk="))
+    files = (File(CA.path, ca.encode(), 0o644), File("/etc/kubernetes/pki/front-proxy-ca.crt", proxy.encode(), 0o644))
+    await done(control_plane, TrustAuthorities(files, ca))
+    assert json.loads(control_plane.file("/patch").read_text()) == {"data": {"client-ca-file": ca, "requestheader-client-ca-file": proxy}}
+
+
+async def test_only_the_signers_of_tokens_restart_for_their_keys(control_plane):
+    key = File("/etc/kubernetes/pki/sa.key", b"new key", 0o600)
+    await done(control_plane, LoadServiceAccountKeys((key,)))
+    assert control_plane.file(key.path).read_bytes() == key.content
+    assert control_plane.file("/stopped").read_text().split() == ["kube-apiserver.1", "kube-controller-manager.1"]
 
 
 async def test_somebody_elses_kubeconfig_stays(control_plane):

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from sealcluster.api import (
     RESTORE_ANNOTATION,
+    ROTATE_ALL_KEYS_ANNOTATION,
     ROTATE_AUTHORITIES_ANNOTATION,
     ROTATE_ENCRYPTION_KEY_ANNOTATION,
     SNAPSHOT_ANNOTATION,
@@ -18,7 +19,8 @@ from sealcluster.rules.etcd.snapshots import REQUESTED_JOB
 from sealcluster.status.report import Report
 from sealcluster.status.requests import requests
 from simulator.day_two.checks import keys_in
-from simulator.model.machine import KUBELET_AUTHORITY, Machine
+from simulator.model.certificate_texts import key_ids
+from simulator.model.machine import KUBELET_AUTHORITY, PKI, Machine
 from simulator.simulation import Simulation
 from simulator.true_ready import hosts_in_service
 
@@ -47,12 +49,17 @@ def _another_job(sim: Simulation, job: str, complaint: str) -> Missing:
     return lambda: "" if count() > before else complaint
 
 
+def _oldest_token_key(machine: Machine) -> str:
+    return next(iter(key_ids(machine.files.text(f"{PKI}/sa.pub"))), "")
+
+
 def _encrypting_key(machine: Machine) -> str:
     return next(iter(keys_in(machine.files.text(ENCRYPTION_PATH))), "")
 
 
 _EXPECTATIONS: dict[str, Callable[[Simulation], Missing]] = {
     ROTATE_AUTHORITIES_ANNOTATION: lambda sim: _replaced(sim, lambda m: m.files.text(KUBELET_AUTHORITY), "still trusts the former CA"),
+    ROTATE_ALL_KEYS_ANNOTATION: lambda sim: _replaced(sim, _oldest_token_key, "still accepts the former service-account key"),
     ROTATE_ENCRYPTION_KEY_ANNOTATION: lambda sim: _replaced(sim, _encrypting_key, "still encrypts with the former key"),
     SNAPSHOT_ANNOTATION: lambda sim: _another_job(sim, REQUESTED_JOB, "no snapshot was taken"),
     RESTORE_ANNOTATION: lambda sim: _another_job(sim, RESTORE_JOB, "etcd was not restored"),

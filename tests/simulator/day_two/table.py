@@ -63,6 +63,7 @@ OPERATIONS: dict[str, Operation] = {
     "restore": Operation(requests.restore, weight=2),
     "rotate-authorities": Operation(requests.rotate_authorities),
     "custom-ca": Operation(requests.change_to_custom_ca, origins=(Origin.PLAIN, Origin.FLANNEL, Origin.BUILT_IN), weight=0.5),
+    "rotate-all-keys": Operation(requests.rotate_all_keys, weight=0.5),
     "rotate-key": Operation(requests.rotate_key),
     "delete": Operation(requests.delete, once=True, is_last=True, weight=2),
     # hosts

@@ -2,11 +2,18 @@
 
 from __future__ import annotations
 
-from sealcluster.core.ops import ConnectKubelet, InstallKubeletCertificates, RequestKubeletCertificates, RestartPods, TrustAuthorities
+from sealcluster.core.ops import (
+    ConnectKubelet,
+    InstallKubeletCertificates,
+    LoadServiceAccountKeys,
+    RequestKubeletCertificates,
+    RestartPods,
+    TrustAuthorities,
+)
 from simulator.model import certificate_texts
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS
 from simulator.model.execution import Execution, Failed, simulates
-from simulator.model.file_ops import restart_pods
+from simulator.model.file_ops import drop_new_keys, restart_pods
 from simulator.model.machine import KUBELET_AUTHORITY, KUBELET_CERTIFICATE, KUBELET_CONF, PKI
 
 KUBELET_KEYS = "/var/lib/sealcluster/kubelet-requests"
@@ -68,3 +75,12 @@ async def trust_authorities(run: Execution, op: TrustAuthorities) -> None:
     machine.files.write(KUBELET_AUTHORITY, op.ca.encode())
     kube.ca = op.ca
     await restart_pods(run, RestartPods(tuple(sorted(name.removesuffix(".yaml") for name in CONTROL_PLANE_MANIFESTS))))
+    drop_new_keys(run)
+
+
+@simulates(LoadServiceAccountKeys, seconds=(5.0, 30.0))
+async def load_service_account_keys(run: Execution, op: LoadServiceAccountKeys) -> None:
+    """Write the keys, and restart what reads them."""
+    for file in op.files:
+        run.machine.files.write(file.path, file.content, file.mode)
+    await restart_pods(run, RestartPods(("kube-apiserver", "kube-controller-manager")))

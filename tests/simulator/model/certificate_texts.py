@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import hashlib
 import json
+import re
 import textwrap
 from functools import lru_cache
 from typing import Any
@@ -45,6 +46,13 @@ def read(pem: str) -> dict[str, Any]:
 def identity(ca: str) -> str:
     """Identity of this CA in the certificates that it signed."""
     return hashlib.sha256(ca.encode()).hexdigest()
+
+
+@lru_cache(1024)
+def key_ids(text: str) -> tuple[str, ...]:
+    """Identify each key in a file. Both halves of a pair have the same ID, and other text is skipped, as Go does."""
+    bodies = re.findall(r"-----BEGIN [A-Z ]+-----([^-]+)-----END", text)
+    return tuple(identity("".join(body.split()))[:16] for body in bodies)
 
 
 def ca_hash(pem: str) -> str:

@@ -13,6 +13,7 @@ from sealcluster.core.authorities import certificates, in_use, keys, replaced
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import PKI, CertificatePolicy, NodeIdentity
 from sealcluster.core.renewal import renewal_time
+from sealcluster.core.service_account_keys import signing_key
 from sealcluster.pki.chains import to_pem
 from sealcluster.pki.custom import read_custom
 from sealcluster.pki.encryption import encryption_config
@@ -60,7 +61,7 @@ class ModelCerts:
             public = certificate_texts.write("CERTIFICATE", ca=name, serial=serial, **_custom_fields(name, custom))
             return public, certificate_texts.write("PRIVATE KEY", ca=name, serial=serial)
 
-        password, key = f"{self._random.getrandbits(96):024x}", base64.b64encode(self._random.randbytes(32)).decode()
+        password, key = self.registry_password(), base64.b64encode(self._random.randbytes(32)).decode()
         return PKI(pair("ca"), pair("etcd"), pair("proxy"), pair("sa"), password, encryption_config(key))
 
     async def add_successors(self, pki: PKI, policy: CertificatePolicy, custom: Mapping[str, tuple[str, str]] | None = None) -> PKI:
@@ -83,6 +84,19 @@ class ModelCerts:
     def succeeds(self, pair: tuple[str, str], certificate: str) -> bool:
         """True if the CA with this certificate has signed the link of this CA."""
         return certificate_texts.read(certificates(pair)[-1]).get("former") == certificate_texts.identity(certificate)
+
+    async def service_account_key(self) -> tuple[str, str]:
+        """Create a key pair for tokens."""
+        serial = self._random.getrandbits(64)
+        return certificate_texts.write("PUBLIC KEY", serial=serial), certificate_texts.write("PRIVATE KEY", serial=serial)
+
+    def token_key_id(self, pki: PKI) -> str:
+        """The ID of the first private key."""
+        return certificate_texts.key_ids(pki.sa[1])[0]
+
+    def registry_password(self) -> str:
+        """A random password."""
+        return f"{self._random.getrandbits(96):024x}"
 
     def encryption_key(self) -> str:
         """A random key for the encryption of Secrets."""
@@ -187,7 +201,7 @@ class ModelCerts:
 
     def verify(self, pki: PKI) -> None:
         """Raise ValueError if a key is missing."""
-        for text in (*in_use(pki.ca), *in_use(pki.etcd), *in_use(pki.proxy), *pki.sa):
+        for text in (*in_use(pki.ca), *in_use(pki.etcd), *in_use(pki.proxy), signing_key(pki.sa)):
             certificate_texts.read(text)
 
     def ca_hash(self, pki: PKI) -> str:

@@ -45,6 +45,7 @@ CONTENT = (
     "api_server_files",
     "writes",
     "encrypted_at",
+    "token_secrets",
     "admins_bound",
 )
 """Attributes of a cluster that are in its etcd."""

@@ -43,6 +43,8 @@ from simulator.model.restart_ops import RESTARTING, leave
 from simulator.model.shell import bash
 from simulator.model.units import Unit
 
+NEW_KEYS = "/var/lib/sealcluster/new-keys"
+
 
 @simulates(Claim, seconds=(0.05, 0.3))
 async def claim(run: Execution, op: Claim) -> None:
@@ -186,19 +188,46 @@ async def generate_csrs(run: Execution, op: GenerateCSRs) -> None:
         machine.files.write(file.path, file.content, file.mode)
     run.model.ledger.ca_certificates.setdefault(run.owner, set()).add(machine.files.text(f"{PKI}/ca.crt"))
     await run.spend(0.5)
+    drop_new_keys(run, but=op.key_set)
     lines = []
     for name in (*certificate_texts.LEAVES, *certificate_texts.MORE_LEAVES):
-        path = _key_path(name)
+        path = f"{NEW_KEYS}/{op.key_set}/{name}" if op.key_set else _key_path(name)
         if machine.files.read(path) is None:
             server = f"server: https://{config.domain}:{config.port}\n" if name.endswith(".conf") else ""
-            machine.files.write(
-                path, (server + certificate_texts.write("PRIVATE KEY", machine=machine.machine_id, name=name)).encode(), 0o600
-            )
-        lines.append(
-            f"== {name}\n{certificate_texts.write('CERTIFICATE REQUEST', key=f'{machine.machine_id}/{name}', node=config.node.name)}"
-        )
+            key = certificate_texts.write("PRIVATE KEY", machine=machine.machine_id, name=name, made=run.now)
+            machine.files.write(path, (server + key).encode(), 0o600)
+        request = certificate_texts.write("CERTIFICATE REQUEST", key=_key_id(machine.files.text(path)), node=config.node.name)
+        lines.append(f"== {name}\n{request}")
     run.output = "".join(lines)
     await run.spend(0.5)
+
+
+def drop_new_keys(run: Execution, but: str = "") -> None:
+    """Remove the sets of new leaf keys, except for one."""
+    for path in list(run.machine.files.entries):
+        if path.startswith(f"{NEW_KEYS}/") and not path.startswith(f"{NEW_KEYS}/{but}/"):
+            run.machine.files.remove(path)
+
+
+def _key_id(text: str) -> str:
+    return "".join(certificate_texts.key_ids(text))
+
+
+def _install_new_key(run: Execution, key_set: str, name: str) -> None:
+    new = run.machine.files.read(f"{NEW_KEYS}/{key_set}/{name}")
+    if new is None:
+        raise Failed(66, "installing certificates: their new keys are not on the host")
+    run.machine.files.write(_key_path(name), new, 0o600)
+
+
+def _judge_certificate(run: Execution, name: str, pem: str) -> None:
+    """It is a violation if a certificate does not fit its key, or if the CA of a rotation certifies a key that another one has."""
+    content = certificate_texts.read(pem)
+    if content["key"] != _key_id(run.machine.files.text(_key_path(name))):
+        run.model.violate(f"{run.machine.name}: the certificate {name} does not fit its key")
+    first_issuer = run.model.ledger.first_issuers.setdefault(content["key"], content["issuer"])
+    if content["link"] and first_issuer != content["issuer"]:
+        run.model.violate(f"{run.machine.name}: a new CA has certified the old key of {name}")
 
 
 def _key_path(name: str) -> str:
@@ -215,6 +244,9 @@ async def install_certificates(run: Execution, op: InstallCertificates) -> None:
     """Write certificates next to their keys, and complete kubeconfigs."""
     await run.spend(0.5)
     for name, pem in op.certificates.items():
+        if op.key_set:
+            _install_new_key(run, op.key_set, name)
+        _judge_certificate(run, name, pem)
         chosen = run.machine.files.text(_key_path(name)).partition("\n")[0]
         server = f"server: {op.server}" if op.server else chosen
         text = f"{server}\n{pem}" if name.endswith(".conf") else pem

@@ -120,6 +120,10 @@ class ModelKube:
     """Names in each kubelet's approved serving certificate, by Node."""
     encrypted_at: float = 0.0
     """When all Secrets were last written again."""
+    token_secrets: dict[str, str] = field(default_factory=dict)
+    """By Secret with a service-account token: the key that has signed it."""
+    pod_tokens: dict[str, tuple[float, dict[str, float]]] = field(default_factory=dict)
+    """By machine: when its kubelet started, and until when its pods may use tokens of each key."""
     admins_bound: bool = False
     """True if the group kubeadm:cluster-admins has its role. From v1.29 on, admin.conf has no rights without it."""
     former_etcd: list[EtcdCluster] = field(default_factory=list)

@@ -20,6 +20,8 @@ class Ledger:
     init_successes: Counter[str] = field(default_factory=Counter)
     """By cluster ID in the machine's owner file."""
     init_starts: Counter[str] = field(default_factory=Counter)
+    first_issuers: dict[str, str] = field(default_factory=dict)
+    """By leaf key: the CA that has certified it first."""
     ca_certificates: dict[str, set[str]] = field(default_factory=dict)
     """By cluster ID: CA certificates that were ever written to a machine."""
     bytes_sent: Counter[str] = field(default_factory=Counter)

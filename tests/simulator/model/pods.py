@@ -7,7 +7,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from simulator.model import expiry
-from simulator.model.machine import KUBELET_CERTIFICATE, MANIFESTS, Machine
+from simulator.model.certificate_texts import key_ids
+from simulator.model.machine import KUBELET_CERTIFICATE, MANIFESTS, PKI, Machine
 
 FILE_CHECK = 20.0
 """Seconds between two times at which kubelet reads its static pods (`fileCheckFrequency`)."""
@@ -16,6 +17,21 @@ KUBECONFIGS = {
     "kube-scheduler.yaml": "/etc/kubernetes/scheduler.conf",
 }
 """Files that controllers read only at their start."""
+TOKEN_SIGNERS = ("kube-apiserver.yaml", "kube-controller-manager.yaml")
+
+
+@dataclass(frozen=True)
+class TokenKeys:
+    """The service-account keys that a process has read at its start. It never reads them again."""
+
+    signer: str
+    accepted: frozenset[str]
+
+    @classmethod
+    def read(cls, machine: Machine) -> TokenKeys:
+        """Read the machine's files. The first private key signs."""
+        private, public = (key_ids(machine.files.text(f"{PKI}/sa.{kind}")) for kind in ("key", "pub"))
+        return cls(next(iter(private), ""), frozenset(public))
 
 
 def _kubelet_works(machine: Machine) -> bool:
@@ -31,6 +47,8 @@ class StaticPods:
     running: dict[str, dict[str, tuple[str, float]]] = field(default_factory=dict)
     kubeconfigs: dict[tuple[str, str], str] = field(default_factory=dict)
     """Kubeconfigs as the controllers read them at their start, by machine and manifest."""
+    token_keys: dict[tuple[str, str], TokenKeys] = field(default_factory=dict)
+    """The same for the service-account keys."""
     unwatched: dict[str, float] = field(default_factory=dict)
     """Machines without a directory of static pods when kubelet started, with that time. kubelet sees changes at once only in a directory that it
     watches, so it finds the first static pods when it reads them the next time."""
@@ -82,10 +100,16 @@ class StaticPods:
         for name, digest in sorted(wanted.items()):
             if name not in pods or pods[name][0] != digest:
                 pods[name] = (digest, max(began, now) + self.delay(machine))
-                if name in KUBECONFIGS:
-                    self.kubeconfigs[machine.name, name] = machine.files.text(KUBECONFIGS[name])
+                self._read_files(machine, name)
         self.synced[machine.name] = machine.files.changes, len(pods)
         return pods
+
+    def _read_files(self, machine: Machine, name: str) -> None:
+        """Remember what the pod of this manifest reads only at its start."""
+        if name in TOKEN_SIGNERS:
+            self.token_keys[machine.name, name] = TokenKeys.read(machine)
+        if name in KUBECONFIGS:
+            self.kubeconfigs[machine.name, name] = machine.files.text(KUBECONFIGS[name])
 
     def restart(self, machine: Machine, manifest: str, now: float) -> None:
         """Stop one container. Kubelet starts it again."""

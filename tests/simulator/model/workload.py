@@ -275,6 +275,18 @@ class ModelWorkload:
         """Write every Secret again."""
         (await self._writable("encrypting Secrets")).encrypted_at = self._model.now()
 
+    async def renew_tokens(self, key_id: str) -> tuple[str, ...]:
+        """Have token Secrets filled again. If any controller manager still has another key, that one leads."""
+        kube = await self._writable("renewing tokens")
+        loaded = (self._model.pods.token_keys.get((node.machine, "kube-controller-manager.yaml")) for node in kube.nodes.values())
+        signer = next((keys.signer for keys in loaded if keys is not None and keys.signer != key_id), key_id)
+        kube.token_secrets = {name: key if key == key_id else signer for name, key in kube.token_secrets.items()}
+        return tuple(kube.token_secrets)
+
+    async def delete_bootstrap_tokens(self) -> None:
+        """Delete all bootstrap tokens."""
+        (await self._writable("deleting bootstrap tokens")).tokens.clear()
+
     async def bind_roles(self, *, admins: bool) -> None:
         """Create kubeadm's role bindings."""
         (await self._writable("creating role bindings")).admins_bound |= admins

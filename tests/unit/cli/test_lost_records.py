@@ -172,3 +172,21 @@ def test_a_deletion_names_the_hosts_that_it_has_not_cleaned(cli):
     deleted = cli("delete", "--reset", "--yes", "--acknowledge-lost", f"default-w1={machines['b'].machine_id}")
     assert "default-w1 could not be reached for cleaning; the other hosts are clean" in deleted.err
     assert (machines["a"].leftovers(), machines["a"].units.table, machines["a"].files.exists(RECORDS_COPY)) == ((), {}, False)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("seconds", [20, 120])
+def test_a_rotation_of_all_keys_goes_on_after_its_records_were_lost(cli, seconds):
+    files = cli.machines("a", "b")["a"].files
+    assert cli.run(nodes="10.0.0.12").code == 0
+    former = files.text("/etc/kubernetes/pki/sa.pub")
+    cli.environment.interrupt_after = seconds
+    assert cli("rotate-authorities", "--all-keys").code != 0
+    cli.environment.interrupt_after = None
+    lose_records(cli)
+    recover(cli)
+    cli("take-over", "--yes")
+    assert former in files.text("/etc/kubernetes/pki/sa.pub"), "nobody has asked to retire it"
+    done = cli("rotate-authorities", "--retire", "--yes")
+    assert (done.code, "replace the SSH keys" in done.err) == (0, True), done.err
+    assert former not in files.text("/etc/kubernetes/pki/sa.pub")

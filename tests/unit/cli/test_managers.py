@@ -18,6 +18,7 @@ from sealcluster.core.paths import OPERATOR_NAMESPACE
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.pivot import put_text
 from sealcluster.kube.resources import DEPLOYMENTS, SEALCLUSTERS
+from simulator.model.certificate_texts import key_ids
 from simulator.model.images import CNI, ROOTFS
 
 from .own_cluster import OwnCluster, operate
@@ -404,3 +405,22 @@ def test_the_page_of_the_command_line_names_the_dead_operator_of_a_self_managed_
     assert (shown.tone, shown.headline.startswith("no operator holds"), "take-back default" in shown.headline) == ("bad", True, True)
     assert cluster.cli("take-back").code == 0
     assert "has not handed it over" in cluster.environment.run(shown_after(10)).headline
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("manager", MANAGERS)
+def test_a_rotation_of_all_keys_outlasts_interruptions_and_ends_with_the_users_list(managed, manager):
+    cluster = managed(manager)
+    files = cluster.environment.model.machine("a").files
+    seen = [key_ids(files.text("/etc/kubernetes/pki/sa.pub"))]
+    for seconds in (8, 15, 25, 40):
+        assert cluster(f"rotate-authorities --all-keys --retire --yes --timeout {seconds}s").code != 0
+        if manager in ("outside", "own"):
+            cluster.kill_operator()
+            cluster.pass_time(5)
+            cluster.start_operator()
+            cluster.pass_time(5)
+        seen.append(key_ids(files.text("/etc/kubernetes/pki/sa.pub")))
+    done = cluster("rotate-authorities --retire --yes --timeout 1h")
+    assert (done.code, "replace the SSH keys" in done.err) == (0, True), done.err
+    assert seen[0] + key_ids(files.text("/etc/kubernetes/pki/sa.pub")) == seen[-1], "one new key has replaced the old one"

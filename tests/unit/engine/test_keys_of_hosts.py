@@ -2,15 +2,18 @@
 
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from itertools import pairwise
 
 import pytest
 
 from sealcluster.core.authorities import without_former
 from sealcluster.core.key_files import ENCRYPTION_FILE
 from sealcluster.core.ports import PKI
+from sealcluster.core.service_account_keys import with_successor, with_successor_signing, without_former_key
 from sealcluster.engine.keys_of_hosts import unknown_keys, with_keys_of_hosts
 from sealcluster.pki.authority import is_successor
-from sealcluster.pki.bundle import add_successors, create_pki
+from sealcluster.pki.backup_signature import public_key
+from sealcluster.pki.bundle import add_successors, create_pki, create_service_account_key
 from sealcluster.pki.encryption import check_encryption, encryption_keys, key_in_use, new_encryption, new_key, with_key
 from sealcluster.pki.keys import KeyAlgorithm
 from sealcluster.rules.certificates import authority_files
@@ -79,3 +82,17 @@ def test_an_import_keeps_every_encryption_key_of_both_sides(stages):
     merged = check_encryption(with_keys_of_hosts(stages[0], hosts, is_successor).encryption, "the import")
     assert sorted(encryption_keys(merged)) == sorted(encryption_keys(text)[0] for text in (*texts, stages[0].encryption))
     assert key_in_use(merged) == key_in_use(texts[0])
+
+
+def test_each_stage_of_the_service_account_key_is_recognised_and_has_its_signer_of_backups(stages):
+    new = create_service_account_key()
+    accepted = with_successor(stages[0].sa, new)
+    signing = with_successor_signing(accepted)
+    assert without_former_key(signing) == new
+    steps = [replace(stages[0], sa=pair) for pair in (stages[0].sa, accepted, signing, new)]
+    for earlier, later in pairwise(steps):
+        assert lacks(later, on_host(earlier)) == {}
+        for ours in (steps[0], earlier, later):
+            assert with_keys_of_hosts(ours, [on_host(earlier), on_host(later)], is_successor) == later
+    signers = list(map(public_key, steps))
+    assert signers[0] == signers[1] != signers[2] == signers[3]

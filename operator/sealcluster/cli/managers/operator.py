@@ -27,7 +27,16 @@ from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import Refused
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.status.display import without_operator
-from sealcluster.status.outcome import cause_of, ended_power_request, has_seen, is_ready, patience, power_result, undone_request
+from sealcluster.status.outcome import (
+    cause_of,
+    ended_power_request,
+    has_seen,
+    is_ready,
+    left_to_user,
+    patience,
+    power_result,
+    undone_request,
+)
 
 INTERVAL = 2.0
 """Seconds between two reads of the SealCluster."""
@@ -140,6 +149,8 @@ class RemoteOperator:
         if is_ready(shown.status):
             count = len(shown.hosts)
             print_message(f"{self.name} {self.ready_words}: {count} node{'s' if count != 1 else ''}, Kubernetes {shown.status.version}")
+            for line in left_to_user(shown.status.requests, asked):
+                print_message(line)
             return 0
         cause = cause_of(shown.status)
         assert cause is not None  # the operator has seen the request, so it has written its conditions

@@ -227,7 +227,7 @@ class OwnCluster:
             files = await ports.hosts.host(await self._target(host)).read_files([*KEY_FILES, RECORDS_COPY], self.state.cluster_id)
             if not files.get(RECORDS_COPY):
                 return None
-            copy = RecordsCopy.loads(files[RECORDS_COPY])
+            copy = lost_records.with_newest_password(RecordsCopy.loads(files[RECORDS_COPY]), files)
             pki = lost_records.keys_in(files, copy.registry_password, ports.certs.succeeds)
             ports.certs.verify(pki)
             return (parse(copy.cluster), copy.state, pki) if copy.state.cluster_id == self.state.cluster_id else None

@@ -31,7 +31,7 @@ from typing import Any, Concatenate, ParamSpec, TypeVar
 from sealcluster.api.conditions import Reason
 from sealcluster.cli.state import private_files
 from sealcluster.core import evidence
-from sealcluster.core.backup_content import ENCRYPTION, PAIRS, PKI_FILES, pki_files, pki_of
+from sealcluster.core.backup_content import ENCRYPTION, PKI_FILES, pki_files, pki_of
 from sealcluster.core.errors import StateConflict, TerminalError
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.ports import PKI, Credentials, PullAuth
@@ -119,7 +119,7 @@ class LocalManagement:
 
     @_in_thread
     def replace_pki(self, pki: PKI) -> None:
-        new = {name: text.encode() for name, text in pki_files(pki).items() if name.partition(".")[0] in PAIRS}
+        new = {name: text.encode() for name, text in pki_files(pki).items() if name != ENCRYPTION}
         with self._locked():
             self._finish_replacement()
             # People may have changed the keys in encryption.yaml.

@@ -21,6 +21,8 @@ class GenerateCSRs(Op):
     config: bytes = field(repr=False)
     """kubeadm's InitConfiguration and ClusterConfiguration with the node's name and addresses."""
     authorities: tuple[File, ...] = field(repr=False)
+    key_set: str = ""
+    """If set, the requests are for new keys, which wait beside those in use. The same value always gives the same keys."""
 
 
 @operation(script="op_install_certificates", repeatable=True, secrets={}, unit="", destroys=None)
@@ -32,9 +34,11 @@ class InstallCertificates(Op):
     ca: str
     server: str = ""
     """URL of the API server in the kubeconfigs; empty: keep the one that kubeadm chose."""
+    key_set: str = ""
+    """As in `GenerateCSRs`. Each certificate is then installed together with its new key."""
 
     def inputs(self) -> Inputs:
-        inputs = Inputs({"server": self.server}).put("in/complete", COMPLETE_AWK)
+        inputs = Inputs({"server": self.server, "key_set": self.key_set}).put("in/complete", COMPLETE_AWK)
         inputs.put("in/ca", one_line(self.ca))
         rows = []
         for number, (name, pem) in enumerate(sorted(self.certificates.items())):
@@ -78,3 +82,13 @@ class TrustAuthorities(Op):
     def inputs(self) -> Inputs:
         inputs = Inputs({"containers": "etcd kube-apiserver kube-controller-manager kube-scheduler"}).put_files(self.files)
         return inputs.put("in/ca", one_line(self.ca))
+
+
+@operation(script="op_load_service_account_keys", repeatable=True, secrets={"files": private_keys}, unit="", destroys=None)
+class LoadServiceAccountKeys(Op):
+    """Write the service-account keys of a control-plane host, then restart its API server and its controller manager."""
+
+    files: tuple[File, ...] = field(repr=False)
+
+    def inputs(self) -> Inputs:
+        return Inputs({"containers": "kube-apiserver kube-controller-manager"}).put_files(self.files)

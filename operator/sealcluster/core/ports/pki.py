@@ -18,7 +18,7 @@ class PKI:
     etcd: tuple[str, str] = field(repr=False)
     proxy: tuple[str, str] = field(repr=False)
     sa: tuple[str, str] = field(repr=False)
-    """(public PEM, private PEM)."""
+    """(public PEM, private PEM). For its rotation, see `core.service_account_keys`."""
     registry_password: str = field(default="", repr=False)
     encryption: str = field(default="", repr=False)
     """EncryptionConfiguration (YAML) with the keys that encrypt Secrets in etcd. Empty for clusters of releases that did not encrypt them."""
@@ -70,6 +70,15 @@ class Certs(Protocol):
 
     def succeeds(self, pair: tuple[str, str], certificate: str) -> bool:
         """Return True if the CA with this certificate has signed the link of this CA (`core.authorities`)."""
+
+    async def service_account_key(self) -> tuple[str, str]:
+        """Create a key pair for service-account tokens, in the form of `PKI.sa`."""
+
+    def token_key_id(self, pki: PKI) -> str:
+        """Return the ID by which tokens name the service-account key that signs now."""
+
+    def registry_password(self) -> str:
+        """Return a random password for the cluster's registry."""
 
     def encryption_key(self) -> str:
         """Return a random key for the encryption of Secrets, in base64."""

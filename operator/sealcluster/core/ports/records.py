@@ -30,7 +30,7 @@ class Management(Protocol):
         """Store new certificate authorities. Never overwrites existing ones (StateConflict)."""
 
     async def replace_pki(self, pki: PKI) -> None:
-        """Replace the certificate authorities and the service-account key, all or none. The rest stays as stored."""
+        """Replace the CAs, the service-account key and the registry's password, all or none. The rest stays as stored."""
 
     async def replace_encryption(self, former: str, new: str) -> None:
         """Replace `PKI.encryption`. Raises StateConflict if it is not `former` any more, because a person has changed it."""

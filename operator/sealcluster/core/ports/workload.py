@@ -116,6 +116,12 @@ class Workload(Protocol):
     async def encrypt_secrets(self) -> None:
         """Write every Secret again, unchanged. API servers then encrypt it with the newest key."""
 
+    async def renew_tokens(self, key_id: str) -> tuple[str, ...]:
+        """Renew the service-account tokens in Secrets that this key has not signed. Return all such Secrets as ``<namespace>/<name>``."""
+
+    async def delete_bootstrap_tokens(self) -> None:
+        """Delete all bootstrap tokens."""
+
     async def bind_roles(self, *, admins: bool) -> None:
         """Create the role binding of the API servers' client for kubelets, and with `admins` that of admin.conf."""
 

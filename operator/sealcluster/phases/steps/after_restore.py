@@ -18,6 +18,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.pki.leaf_certificates import SUPER_ADMIN_MINOR
 from sealcluster.render.kubeadm.documents import render_init
+from sealcluster.rules.all_keys import reason_to_refuse_all_keys
 from sealcluster.rules.etcd.after_restore import Refresh, former_nodes, host_pods_digest
 from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs, node_inputs
 from sealcluster.rules.kubernetes_versions import kubeadm_parts
@@ -107,8 +108,11 @@ async def restart_host_pods(context: Context, view: ClusterView, host: HostView)
 
 
 async def encrypt_secrets(context: Context, view: ClusterView) -> None:
-    """Write all Secrets again: the snapshot may have them under a key that was replaced since."""
+    """Write all Secrets again: the snapshot may have them encrypted, and their tokens signed, with keys that were replaced since."""
     await context.executor.workload.encrypt_secrets()
+    if view.state.has_rotated_all_keys and not reason_to_refuse_all_keys(view):
+        assert view.pki is not None
+        await context.executor.workload.renew_tokens(context.certs.token_key_id(view.pki))
     await record_done(context, view, {Pending.SECRETS})
 
 

@@ -32,7 +32,7 @@ def pending_after_restore(view: ClusterView) -> tuple[str, ...]:
     if not view.state.restore.version:  # after a return to an earlier version, the update configures every host
         pending += [Pending.SETTINGS, Pending.ADDONS]
     pending += [Pending.NODES, Pending.ADDRESSES]
-    if view.state.encryption.request:
+    if view.state.encryption.request or view.state.has_rotated_all_keys:
         pending.append(Pending.SECRETS)
     return tuple(pending)
 

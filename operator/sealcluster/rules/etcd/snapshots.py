@@ -2,6 +2,7 @@
 
 from sealcluster.api import SNAPSHOT_ANNOTATION, duration
 from sealcluster.core.activities import Activity
+from sealcluster.core.authorities import rotating
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
@@ -217,12 +218,20 @@ def keys_awaiting_backup(view: ClusterView) -> str | None:
     return None if keys == view.state.backed_up_keys else keys
 
 
+def _keys_of_ending_rotation(view: ClusterView) -> str | None:
+    """Return the digest of the keys if all were just replaced. A cluster without an S3 store then takes a snapshot too."""
+    if view.pki is None or view.hold is not None or rotating(view.pki):
+        return None
+    is_ending = view.state.rotation.unfinished and not view.state.rotation.running
+    return keys_digest(view.pki) if is_ending else None
+
+
 def keys_awaiting_snapshot(view: ClusterView, host: HostView) -> str | None:
     """Return the digest of the changed keys if it is this host's turn to take the snapshot for their backup.
 
     One snapshot is enough, and the other hosts keep their older ones.
     """
-    keys = keys_awaiting_backup(view)
+    keys = keys_awaiting_backup(view) or _keys_of_ending_rotation(view)
     if keys is None:
         return None
     staying = [other for other in view.joined_control_plane if not other.leaving]

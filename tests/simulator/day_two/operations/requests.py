@@ -5,6 +5,7 @@ from __future__ import annotations
 from sealcluster.api import (
     RESTORE_ANNOTATION,
     RETIRE_AUTHORITIES_ANNOTATION,
+    ROTATE_ALL_KEYS_ANNOTATION,
     ROTATE_AUTHORITIES_ANNOTATION,
     ROTATE_ENCRYPTION_KEY_ANNOTATION,
     SNAPSHOT_ANNOTATION,
@@ -33,12 +34,17 @@ async def restore(admin: Administrator) -> None:
         admin.apply({RESTORE_ANNOTATION: f"{admin.rng.choice(names)}@{admin.new_value()}"})
 
 
-async def rotate_authorities(admin: Administrator) -> None:
+async def rotate_authorities(admin: Administrator, annotation: str = ROTATE_AUTHORITIES_ANNOTATION) -> None:
     """Ask for new CAs, and perhaps for the end of the former ones."""
     value = admin.new_value()
     admin.checks.rotations += 1
     retire = {RETIRE_AUTHORITIES_ANNOTATION: value} if admin.rng.random() < 0.5 else {}
-    admin.apply({ROTATE_AUTHORITIES_ANNOTATION: value, **retire})
+    admin.apply({annotation: value, **retire})
+
+
+async def rotate_all_keys(admin: Administrator) -> None:
+    """Ask for the same with all other keys."""
+    await rotate_authorities(admin, ROTATE_ALL_KEYS_ANNOTATION)
 
 
 async def change_to_custom_ca(admin: Administrator) -> None:

@@ -1,6 +1,6 @@
 # Creates keys and certificate signing requests in a separate directory. Installing a certificate later moves its key into place. So files
 # that this host does not need (kubelet.conf on a joining host) never reach /etc/kubernetes.
-# Inputs: root in/config in/files
+# Inputs: root key_set in/config in/files
 kubeadm=$R$root/bin/kubeadm
 [ -x "$kubeadm" ] || kubeadm=kubeadm
 requests=$S/requests
@@ -21,9 +21,26 @@ request_of() {
 	sha256sum "$2" | cut -c 1-64 >"$requests/$1.sum" || full
 }
 
+# add_to_set <path>
+add_to_set() {
+	for file in "$1" "$1.key" "$1.csr"; do
+		[ ! -f "$fresh/$file" ] || { sync "$fresh/$file" && mv "$fresh/$file" "$new_keys/$file"; } || return 1
+	done
+}
+
 full() {
 	fail "keeping keys and requests: the disk may be full: $(disk_usage "$S")"
 }
+
+# A set is made once, because an installation of its certificates may still run or be repeated. Keys that waited here
+# before the rotation are never used for it: they may have leaked.
+new_keys=$S/new-keys/$key_set
+if [ -z "$key_set" ]; then
+	rm -rf "$S/new-keys"
+elif ! [ -d "$new_keys" ]; then
+	rm -rf "$S/new-keys" && mkdir -m 700 "$S/new-keys" && cp -R -p "$fresh" "$new_keys.new" || full
+	flush_tree "$new_keys.new" && mv "$new_keys.new" "$new_keys" || full
+fi
 
 (cd "$fresh" && find . -name '*.csr' | sed 's#^\./##; s#\.csr$##' | sort) >in/names || full
 while read -r path; do
@@ -42,7 +59,12 @@ while read -r path; do
 		used=$etc/$path.key
 		;;
 	esac
-	if [ -s "$used" ]; then
+	request=$requests/$path.csr
+	if [ -n "$key_set" ]; then
+		request=$new_keys/$path.csr
+		# A later kubeadm may know a file that the set lacks. Its request comes last, because that tells that it is complete.
+		[ -s "$request" ] || add_to_set "$path" || full
+	elif [ -s "$used" ]; then
 		request_of "$path" "$used"
 	elif ! [ -s "$requests/$path.csr" ] || ! { [ -s "$requests/$path.key" ] || [ -s "$requests/$path" ]; }; then
 		mv "$fresh/$path.csr" "$requests/$path.csr" || full
@@ -58,7 +80,7 @@ while read -r path; do
 			;;
 		esac
 	fi
-	printf '== %s\n' "$name" && cat "$requests/$path.csr" || full
+	printf '== %s\n' "$name" && cat "$request" || full
 done <in/names >out
 rm -rf "$fresh" in/key
 flush_tree "$requests" || full

@@ -1,0 +1,255 @@
+"""One rotation replaces every key. The judges of tokens and of leaf keys watch each of these scenarios."""
+
+import asyncio
+import json
+import os
+
+import pytest
+
+from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION as RETIRE
+from sealcluster.api import ROTATE_ALL_KEYS_ANNOTATION as ALL_KEYS
+from sealcluster.api import ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION, Reason
+from sealcluster.core.paths import REGISTRY_LOGIN, REGISTRY_READERS
+from sealcluster.core.service_account_keys import Stage, stage_of
+from sealcluster.phases import certificates
+from sealcluster.pki.backup_signature import public_key
+from sealcluster.pki.encryption import key_names
+from sealcluster.rules import all_keys
+from sealcluster.status.requests import requests
+from sim.certificates.test_replaced_authorities import watch
+from sim.etcd.test_after_restore import restore, snapshot
+from sim.etcd.test_backup_contents import newest
+from sim.etcd.test_backups import backed_up, begin
+from sim.images import test_registry_trust as registry
+from sim.records.test_old_records import backup_of, bring_back, stopped, take_over
+from sim.simulate import cluster, simulate
+from simulator import scenarios
+from simulator.model.certificate_texts import key_ids
+
+AT_ONCE = {ALL_KEYS: "1", RETIRE: "1"}
+HOSTS = ("m1", "m2", "m3", "w1")
+
+
+def keys_on(machine):
+    """Return the keys that are in use on a machine."""
+    paths = [path for path in machine.files.entries if path.startswith("/etc/kubernetes/pki/") and path.endswith((".key", ".pub"))]
+    paths += [f"/etc/kubernetes/{name}.conf.key" for name in ("admin", "scheduler", "controller-manager")]
+    return {key for path in paths for key in key_ids(machine.files.text(path))}
+
+
+def steal(sim):
+    """Give the cluster both kinds of stored tokens, and return all its keys."""
+    sim.kube.token_secrets["ci/deployer"] = key_ids(sim.management.pki.sa[1])[0]
+    sim.kube.tokens["stolen.0123456789abcdef"] = float("inf")
+    return {key for machine in sim.model.machines.values() for key in keys_on(machine)}
+
+
+def ask(sim, annotations):
+    sim.submit(sim.desired.spec, annotations=annotations)
+
+
+async def finished(sim, stolen):
+    """Wait for the end, check that nothing stolen is in use or accepted, and return what is left to the user."""
+    report = await sim.until(lambda r: r.ready and r.view.state.rotation.all_keys, 3000)
+    for name in sim.voters():
+        assert not stolen & keys_on(sim.machine(name))
+        assert not stolen & sim.model.pods.token_keys[name, "kube-apiserver.yaml"].accepted
+    assert sim.kube.token_secrets["ci/deployer"] not in stolen
+    assert "stolen.0123456789abcdef" not in sim.kube.tokens
+    return "\n".join(task for request in requests(report.view) for task in request.follow_up or ())
+
+
+async def approval(sim):
+    report = await sim.until(lambda r: any(p.reason == Reason.AWAITING_APPROVAL for p in r.problems))
+    return next(p for p in report.problems if p.reason == Reason.AWAITING_APPROVAL)
+
+
+async def reach(sim, stage):
+    await sim.until(lambda r: r.view.state.rotation.unfinished and stage_of(r.view.pki.sa) is min(stage, Stage.SIGNING))
+    await sim.until(lambda r: stage_of(r.view.pki.sa) is stage)
+
+
+def test_every_key_is_replaced_and_the_last_backup_has_the_new_ones():
+    async def scenario(sim):
+        await begin(sim)
+        former, stolen, refused = sim.management.pki, steal(sim), watch(sim)
+        ask(sim, AT_ONCE)
+        left = await finished(sim, stolen)
+        backup, records = newest(sim)
+        assert records.pki == sim.management.pki
+        assert backup.time >= int(sim.kube.encrypted_at) > 0
+        assert key_names(records.pki.encryption) == ("key2", "key1")
+        assert public_key(records.pki) != public_key(former)
+        assert all(
+            words in left for words in ("SSH keys", "content of all Secrets", "ci/deployer", "--signed-by", "registry was not replaced")
+        )
+        assert "no backup" not in left
+        assert refused == []
+
+    simulate(backed_up(*HOSTS), scenario)
+
+
+def test_old_tokens_work_until_a_person_retires_them_and_an_earlier_approval_does_not_count():
+    async def scenario(sim):
+        await sim.settled()
+        former, earlier = sim.management.pki.sa, {ROTATE_AUTHORITIES_ANNOTATION: "1", RETIRE: "1"}
+        await sim.apply(sim.desired.spec, annotations=earlier)
+        assert sim.management.pki.sa == former
+        stolen = steal(sim)
+        ask(sim, earlier | AT_ONCE)
+        assert f"{RETIRE}=1@again" in (await approval(sim)).remedy
+        await asyncio.sleep(600)
+        assert stolen & sim.model.pods.token_keys["m1", "kube-apiserver.yaml"].accepted
+        assert json.loads(sim.management.state)["format"] == 2, "earlier releases must refuse it"
+        ask(sim, earlier | {ALL_KEYS: "1", RETIRE: "1@again"})
+        await finished(sim, stolen)
+        assert json.loads(sim.management.state)["format"] == 1
+        assert sim.machine("m1").snapshots[0].time > sim.kube.encrypted_at
+
+    simulate(cluster("m1", "w1"), scenario)
+
+
+def test_keys_of_rotations_that_were_under_way_at_the_leak_are_replaced_too():
+    async def scenario(sim):
+        await sim.settled()
+        ask(sim, {ROTATE_AUTHORITIES_ANNOTATION: "1", ROTATE_ENCRYPTION_KEY_ANNOTATION: "1"})
+        await approval(sim)
+        stolen = steal(sim)
+        ask(sim, dict.fromkeys(AT_ONCE, "2@unless-running"))
+        await finished(sim, stolen)
+        assert key_names(sim.management.pki.encryption)[0] == "key3"
+
+    simulate(cluster("m1", "w1"), scenario)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("stage", Stage)
+def test_hosts_are_replaced_in_each_stage(stage):
+    async def scenario(sim):
+        await sim.settled()
+        stolen = steal(sim)
+        ask(sim, AT_ONCE)
+        await reach(sim, stage)
+        await sim.apply(cluster("m1", "m2", "m4", "w2"), 3000, annotations=AT_ONCE)
+        await finished(sim, stolen)
+
+    simulate(cluster(*HOSTS), scenario)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("stage", "name"), [(Stage.ACCEPTED, "m3"), (Stage.SIGNING, "w1"), (Stage.SETTLED, "m3")])
+def test_it_does_not_end_without_a_host_that_is_off(stage, name):
+    async def scenario(sim):
+        await sim.settled()
+        stolen = steal(sim)
+        ask(sim, AT_ONCE)
+        await reach(sim, stage)
+        sim.model.power_off(sim.machine(name))
+        await asyncio.sleep(500)
+        assert (stage_of(sim.management.pki.sa), sim.management.history[-1].rotation.unfinished) == (stage, True)
+        sim.model.power_on(sim.machine(name))
+        await finished(sim, stolen)
+
+    simulate(cluster(*HOSTS), scenario)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("stage", Stage)
+def test_records_from_before_it_take_over_in_each_stage(stage):
+    async def scenario(sim):
+        await sim.settled()
+        stolen, old = steal(sim), backup_of(sim)
+        ask(sim, AT_ONCE)
+        await reach(sim, stage)
+        await sim.until(lambda _: sim.machine("m1").files.text("/etc/kubernetes/pki/sa.key") == sim.management.pki.sa[1])
+        await bring_back(sim, old, annotations=AT_ONCE)
+        await sim.until(lambda r: r.view.hold is not None and r.view.hold.take_over)
+        await asyncio.sleep(120)
+        ask(sim, AT_ONCE | take_over(sim))
+        await finished(sim, stolen)
+
+    simulate(cluster(*HOSTS), scenario)
+
+
+@pytest.mark.parametrize("old_records", [False, pytest.param(True, marks=pytest.mark.thorough)])
+def test_the_registry_refuses_both_old_logins_and_no_pull(old_records):
+    async def scenario(sim):
+        await sim.settled()
+        stolen, old, password = steal(sim), backup_of(sim), sim.management.pki.registry_password
+        reader = sim.machine("w1").files.text(REGISTRY_LOGIN).partition(":")[0]
+        registry.forbid_refusals(sim)
+        ask(sim, AT_ONCE)
+        assert "not replaced" not in await finished(sim, stolen)
+        if old_records:
+            await bring_back(sim, old, annotations=AT_ONCE)
+            await stopped(sim)
+            ask(sim, AT_ONCE | take_over(sim))
+            await finished(sim, stolen)
+        assert registry.takes_pushes(sim, "m1")
+        assert not sim.machine("m1").registry.admits("admin", password)
+        assert f"{reader}:" not in sim.machine("m1").files.text(REGISTRY_READERS)
+
+    simulate(registry.spec(5, "m1", "w1"), scenario)
+
+
+def test_token_secrets_that_a_restore_brings_back_are_renewed():
+    async def scenario(sim):
+        await sim.settled()
+        stolen = steal(sim)
+        request = await snapshot(sim)
+        ask(sim, AT_ONCE)
+        await finished(sim, stolen)
+        await restore(sim, request)
+        await sim.settled()
+        assert sim.kube.token_secrets["ci/deployer"] not in stolen
+
+    simulate(cluster("m1", "w1"), scenario)
+
+
+def test_a_backup_that_cannot_be_made_is_left_to_the_user():
+    async def scenario(sim):
+        await begin(sim)
+        stolen = steal(sim)
+        sim.store.unreachable = True
+        ask(sim, AT_ONCE)
+        assert "no backup has the new keys" in await finished(sim, stolen)
+
+    simulate(backed_up("m1"), scenario)
+
+
+def test_a_cluster_with_a_signing_key_of_its_own_is_refused():
+    async def scenario(sim):
+        await sim.settled()
+        former = sim.management.pki
+        ask(sim, AT_ONCE)
+        report = await sim.until(lambda r: ALL_KEYS in r.view.state.refusals)
+        assert "spec.kubeadm sets service-account-key-file" in report.problems[0].message
+        await sim.apply(sim.desired.spec, annotations={})
+        assert sim.management.pki == former
+
+    flags = [{"name": "service-account-key-file", "value": "/etc/kubernetes/pki/own.pub"}]
+    simulate(cluster("m1", kubeadm={"cluster": {"apiServer": {"extraArgs": flags}}}), scenario)
+
+
+@pytest.mark.timeout(3600)
+def test_the_operators_death_at_any_effect_changes_nothing():
+    spec = cluster("m1", "m2", "w1")
+    sides = scenarios.one_side(1 if os.environ.get("SEALCLUSTER_EVERY_EFFECT") else 5)
+    for crashed in scenarios.crashes(lambda crash_at: scenarios.rotate_all_keys(spec, 14, crash_at), sides)[1]:
+        assert crashed.outcome.problems == [], str(crashed)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("module", "name", "shortcut", "verdict"),
+    [
+        (certificates, "new_key_set", lambda *_, **__: "", "a new CA has certified the old key"),
+        (certificates, "rotating", lambda _: False, "refuses tokens of pods"),
+        (all_keys, "hosts_to_load_keys", lambda *_: (), "refuses tokens of pods"),
+        (all_keys, "reason_to_keep_former_keys", lambda _: None, "refuses tokens of pods"),
+    ],
+    ids=["kept leaf keys", "no first restart", "no second restart", "no wait for pods"],
+)
+def test_the_judges_notice_each_shortcut(monkeypatch, module, name, shortcut, verdict):
+    monkeypatch.setattr(module, name, shortcut)
+    assert verdict in str(scenarios.rotate_all_keys(cluster("m1", "m2"), 14).problems)
