@@ -91,8 +91,10 @@ def _drift_of_host(view: ClusterView, host: HostView) -> Iterator[Drift]:
         yield Drift(host.name, what, outcome)
     for name in restorable_manifests(view, host):
         yield Drift(host.name, f"static pod {name} is {missing_or_damaged(host, name)}", LATER)
-    for name in edited_manifests(view, host):
-        yield Drift(host.name, f"static pod {name} was edited", KEPT)
+    # Our own jobs replace a manifest before they replace its copy.
+    if not is_stopping(view, host):
+        for name in edited_manifests(view, host):
+            yield Drift(host.name, f"static pod {name} was edited", KEPT)
     differing = {file.path for file in _differing_files(view, host)}
     kept = differing - {file.path for file in changed_files(view, host)}
     for path, file in sorted(host.facts.files.items()):

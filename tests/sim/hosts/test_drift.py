@@ -11,7 +11,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.status import ConditionStatus
 from sealcluster.core import paths
 from sealcluster.core.facts import JobFacts
-from sealcluster.rules.drift_repair import stopped_units
+from sealcluster.rules.drift_repair import drift, stopped_units
 from sealcluster.status.conditions import summarize
 from sim.simulate import cluster, simulate
 from sim.updates.common import images, push
@@ -381,3 +381,18 @@ def test_a_registry_that_its_job_has_yet_to_start_is_no_drift():
         assert stopped_units(view, replace(host, facts=starting)) == ()
 
     simulate(cluster("m1"), tell)
+
+
+def test_a_manifest_that_a_running_job_has_replaced_is_not_called_edited():
+    async def scenario(sim):
+        await sim.settled()
+        files = sim.machine("m2").files
+        files.write(API_SERVER, files.read(API_SERVER) + b"# new\n")
+        await sim.until(lambda r: drifted(r, "was edited"), 2 * MINUTE)
+        view = sim.last.view
+        host = view.hosts["m2"]
+        for step, findings in {"kubeadm-upgrade": 0, "etcd-patch": 0, "settings": 0, "etcd-snapshot": 1}.items():
+            busy = replace(host, facts=replace(host.facts, jobs={step: JobFacts(step, "digest", 1, "running")}))
+            assert len(drift(replace(view, hosts={**view.hosts, "m2": busy}))) == findings, step
+
+    simulate(cluster("m1", "m2", "m3"), scenario)
