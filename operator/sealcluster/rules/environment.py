@@ -7,10 +7,11 @@ that SealCluster sets.
 from collections.abc import Mapping
 
 from sealcluster.api.roles import SEALOS_ROLES
+from sealcluster.core import paths
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo, image_set
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.registry_tls import image_has_tls, tls_stage
+from sealcluster.rules.registry_tls import image_has_tls, tls_stage, was_given
 
 RESERVED_PREFIX = "SEALOS_SYS_"
 """Prefix of variables that only images and SealCluster set. The `env` of the cluster and of hosts cannot."""
@@ -34,9 +35,11 @@ def host_env(view: ClusterView, host: HostView) -> dict[str, str]:
         env.update(image.env)
         env.update(entry_env(view, image))
     env |= {**_user_env(view, host), **_system_env(view, host)}
-    if image_has_tls(view):
-        env["SEALOS_SYS_REGISTRY_TLS"] = "on" if tls_stage(view) else "pending"
-    if tls_stage(view) and not host.is_control_plane:
+    if not image_has_tls(view):
+        return env
+    has_tls = bool(tls_stage(view)) or was_given(host, paths.REGISTRY_LOGIN)  # the records may be older than the host
+    env["SEALOS_SYS_REGISTRY_TLS"] = "on" if has_tls else "pending"
+    if has_tls and not host.is_control_plane:
         env["registryPassword"] = ""
     return env
 

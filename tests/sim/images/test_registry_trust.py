@@ -11,6 +11,7 @@ from sealcluster.core import paths
 from sealcluster.core.authorities import replaced, rotating
 from sealcluster.rules.registry_access import reason_to_wait_for_registry, registry_warnings
 from sim.simulate import cluster, rows, simulate
+from simulator import scenarios
 from simulator.model.images import CNI
 from simulator.model.registry_access import MIRRORS, client_in, refusal
 from simulator.registry_trust import DOMAIN, refused_pulls, writing_logins
@@ -163,3 +164,19 @@ def test_a_port_that_is_in_use_delays_the_changeover_until_the_spec_names_anothe
         assert {client(sim, name).port for name in HOSTS} == {5443}
 
     simulate(spec(4), scenario)
+
+
+def test_workers_pull_from_a_rebuilt_control_plane_with_the_keys_that_they_have():
+    async def scenario(sim):
+        await sim.settled()
+        before = client(sim, "w1")
+        await scenarios.take_snapshots(sim)
+        await sim.operators[-1].kill()
+        await scenarios.lose_control_plane(sim)
+        sim.start()
+        await sim.settled()
+        assert client(sim, "w1") == before
+        assert list(refused_pulls(sim.model)) == []
+        assert not takes_pushes(sim, "m1")
+
+    simulate(spec(5, registry=CLOSED), scenario)

@@ -149,13 +149,13 @@ async def write_registry_access(run: Execution, op: WriteRegistryAccess) -> None
 
 
 def _judge_environment(run: Execution, env: Mapping[str, str]) -> None:
-    """Record a violation if a script gets a login that pushes, on a worker that pulls over TLS and will go on doing so."""
+    """Record a violation if a script gets a login that pushes, on a worker that pulls over TLS, with an image that can."""
     files = run.machine.files
     if "node" not in env.get("SEALOS_SYS_RUN_MODE", "") or not files.exists(REGISTRY_LOGIN):
         return
     registries = [machine.registry for machine in run.model.machines.values() if machine.registry.htpasswd]
     pushes = any(registry.admits(env["registryUsername"], env.get("registryPassword", "")) for registry in registries)
-    if pushes and env.get("SEALOS_SYS_REGISTRY_TLS") == "on":
+    if pushes and any(path.endswith(f"/rootfs/{HOSTS_SCRIPT}") for path in files.entries):
         run.model.violate(f"a script on the worker {run.machine.name} gets a login that can push")
 
 

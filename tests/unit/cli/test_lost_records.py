@@ -190,3 +190,18 @@ def test_a_rotation_of_all_keys_goes_on_after_its_records_were_lost(cli, seconds
     done = cli("rotate-authorities", "--retire", "--yes")
     assert (done.code, "replace the SSH keys" in done.err) == (0, True), done.err
     assert former not in files.text("/etc/kubernetes/pki/sa.pub")
+
+
+@pytest.mark.thorough
+def test_a_cluster_that_pulls_over_tls_keeps_its_password_and_its_keys(cli):
+    machines = cli.machines("a", "b")
+    cli.environment.images.recipe = 5
+    hosts = ("--masters", "10.0.0.11", "--nodes", "10.0.0.12", "--password-file", str(cli.password))
+    assert cli("run", "kubernetes:v1.34.4", CNI, *hosts).code == 0
+    password, started = (cli.state / "default/pki/registry-password").read_text(), set(cli.environment.model.ledger.starts)
+    machines["a"].files.remove(RECORDS_COPY)
+    lose_records(cli)
+    done = follow(cli, cli("run", "kubernetes:v1.34.4", CNI, *hosts))
+    assert done.code == 0, done.err
+    assert (record(cli).registry_tls, (cli.state / "default/pki/registry-password").read_text()) == ("On", password)
+    assert steps_since(cli, started) <= {"safeguards"}
