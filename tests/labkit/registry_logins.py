@@ -29,7 +29,7 @@ def logins_on(machine: Machine) -> set[str]:
     """Returns everything on the machine that looks like a login, and each of these passwords with the user admin."""
     text = search(machine, "Basic |[pP]assword.? ?[:=]|^[a-z0-9-]+:[^: ]{16,}$")
     found = {base64.b64decode(code + b"==") for code in _BASIC.findall(text) if len(code) % 4 == 0}
-    found |= set(re.findall(rb"(?m):([a-z0-9-]+:[^:\s]{16,})$", text))
+    found |= set(re.findall(rb"(?m):(?!sha256:)([a-z0-9-]+:[^:\s]{16,})$", text))
     passwords = {login.partition(b":")[2] for login in found} | set(re.findall(rb"""assword.? ?[:=] ?["']?([\w-]{6,})""", text))
     return {login.decode(errors="replace") for login in found | {b"admin:" + password for password in passwords}}
 

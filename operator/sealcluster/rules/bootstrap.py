@@ -6,7 +6,6 @@ from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB
 from sealcluster.core.ops import Job, RunScript
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.environment import host_env, network_env
-from sealcluster.rules.registry_tls import image_has_tls
 
 CHECK = "check"
 INIT_CRI = "init-cri"
@@ -51,5 +50,5 @@ def reserved_ports(view: ClusterView) -> tuple[str, ...]:
 
     They are those of the API server, the registry, etcd, the components from kubelet to scheduler, and the node ports.
     """
-    registry_ports = (view.spec.registry.port, view.spec.pull_port) if image_has_tls(view) else (view.spec.registry.port,)
+    registry_ports = (view.spec.registry.port, view.spec.pull_port)
     return (str(view.spec.endpoint.port), *map(str, registry_ports), "2379-2381", "10248-10259", "30000-32767")
