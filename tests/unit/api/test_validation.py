@@ -75,6 +75,7 @@ BAD = [
      "spec.kubeadm.cluster.etcd.local.peerCertSANs[0]", "in lower case"),
     ("host too long for a certificate", {"hosts": [host("a" * 53, "10.0.0.1")]}, "spec.hosts[0].name", "at most 52 characters"),
     ("config for container images", {"configs": [{"path": "registry/a", "data": ""}]}, "spec.configs[0].path", "outside of registry/"),
+    ("config deep among images", {"configs": [{"path": "registry/a/b", "data": ""}]}, "spec.configs[0].path", "outside of registry/"),
     ("bootstrap tokens", {"kubeadm": {"init": {"bootstrapTokens": [{"token": "a"}]}}}, "spec.kubeadm.init.bootstrapTokens", "creates them for each cluster"),
     ("certificate key", {"kubeadm": {"init": {"certificateKey": "f" * 64}}}, "spec.kubeadm.init.certificateKey", "creates them for each cluster"),
     ("discovery", {"kubeadm": {"join": {"discovery": {"timeout": "5m"}}}}, "spec.kubeadm.join.discovery", "created for each join"),

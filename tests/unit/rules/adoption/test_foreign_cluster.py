@@ -113,7 +113,8 @@ def test_what_stands_in_the_way_is_named_with_a_remedy(changes, said):
 
 
 def test_flags_and_volumes_that_were_edited_by_hand_become_settings():
-    mount, volume = {"name": "logs", "mountPath": "/logs"}, {"name": "logs", "hostPath": {"path": "/var/log/api", "type": "Directory"}}
+    mount = {"name": "logs", "mountPath": "/logs", "readOnly": True}
+    volume = {"name": "logs", "hostPath": {"path": "/var/log/api", "type": "Directory"}}
     found = cluster(api_server=pod("--audit-log-path=/logs/a", mounts=[mount], volumes=[volume]))
     assert found.settings()["kubeadm"]["cluster"]["apiServer"] == {
         "extraArgs": {"audit-log-path": "/logs/a"},
