@@ -38,7 +38,7 @@ def reader_of(made):
 def test_no_password_crosses_the_network_during_the_creation(made):
     with capture(made.here.lab) as frames:
         made.here.apply(made.document, timeout=420)
-        made.worker.exec(f"crictl pull {IMAGE} && curl -s --noproxy '*' -u control:visible http://sealos.hub:{PUSH_PORT}/v2/")
+        made.worker.exec(f"crictl pull {IMAGE} && curl -s --noproxy '*' -u control:visible http://{made.first.address}:{PUSH_PORT}/v2/")
         wait_for("the capture to have the control", lambda: basic("control:visible").encode() in b"".join(frames), 10)
     seen = b"".join(frames)
     logins = (f"admin:{password_of(made)}", reader_of(made))
