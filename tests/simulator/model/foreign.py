@@ -18,7 +18,8 @@ from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import KUBELET_CONF, MANIFESTS, PKI, Machine
 from simulator.model.model import Model
 from simulator.model.registry import Registry
-from simulator.model.shell import BINARIES, MIRRORS
+from simulator.model.registry_access import MIRRORS
+from simulator.model.shell import BINARIES
 
 UNIT = "/etc/systemd/system/kubelet.service.d/10-kubeadm.conf"
 
