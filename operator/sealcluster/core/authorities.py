@@ -12,6 +12,7 @@ afterwards    the new CA, the link                 its key
 
 The link is the new CA's certificate, signed by the former CA. Every certificate that the new CA signs is followed by the link. So it is valid for
 whoever trusts the former CA alone, and for whoever trusts the new one alone, and hosts can change from one to the other in any order.
+After several rotations, the links of earlier ones stand just before it.
 """
 
 from __future__ import annotations

@@ -33,6 +33,9 @@ from sealcluster.pki.keys import (
 
 BACKDATE = timedelta(minutes=5)
 """How far `notBefore` lies in the past, so that hosts with a slightly slow clock accept the certificate."""
+_MAX_EARLIER_LINKS = 3
+_MAX_EARLIER_BYTES = 16 << 10
+"""Earlier links are in every handshake, and each may carry a user's chain."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -46,6 +49,8 @@ class Authority:
     """The private key. Secret."""
     link: str = ""
     """This CA's certificate as signed by the CA that it replaced, in PEM. It follows every certificate that this CA signs."""
+    earlier_links: tuple[str, ...] = ()
+    """The links of the CAs before it, the newest first. Servers send them for pods that have run through several rotations."""
 
     @property
     def certificate_pem(self) -> str:
@@ -94,7 +99,10 @@ class Authority:
         link = _certify(
             new.public_key, new.certificate.subject, self.certificate, self.key, (new.certificate.not_valid_before_utc, ends), new.chain
         )
-        return replace(new, link=link.public_bytes(Encoding.PEM).decode())
+        earlier = (self.link, *self.earlier_links)[:_MAX_EARLIER_LINKS] if self.link else ()
+        while sum(map(len, earlier)) > _MAX_EARLIER_BYTES:
+            earlier = earlier[:-1]
+        return replace(new, link=to_pem([link]), earlier_links=earlier)
 
 
 def create_authority(
@@ -137,8 +145,10 @@ def load_authority(name: str, pair: Pair) -> Authority:
     own = [each for each in found if spki(accept_public_key(each.public_key(), what)) == public]
     if not own:
         raise TerminalError(f"reading {what}: tls.key is not the key of tls.crt", reason=Reason.PKI_INVALID)
-    link = own[1].public_bytes(Encoding.PEM).decode() if len(own) > 1 else ""
-    return Authority(name, own[0], private, link)
+    if len(own) == 1:
+        return Authority(name, own[0], private)
+    earlier_links = found[found.index(own[0]) + 1 : found.index(own[1])]
+    return Authority(name, own[0], private, to_pem([own[1]]), tuple(to_pem([link]) for link in earlier_links))
 
 
 def is_successor(pair: Pair, certificate: str) -> bool:

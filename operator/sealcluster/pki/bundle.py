@@ -78,7 +78,8 @@ def add_successors(pki: PKI, now: datetime, validity: timedelta, custom: Pairs |
 
     def beside(name: str, pair: tuple[str, str]) -> tuple[str, str]:
         new = load_authority(name, pair).successor(validity, now, given.get(name))
-        return _lines(in_use(pair)[0]) + new.certificate_pem + new.link, _lines(in_use(pair)[1]) + new.key_pem.decode()
+        links = "".join((*new.earlier_links, new.link))
+        return _lines(in_use(pair)[0]) + new.certificate_pem + links, _lines(in_use(pair)[1]) + new.key_pem.decode()
 
     return replace(pki, ca=beside("ca", pki.ca), etcd=beside("etcd", pki.etcd), proxy=beside("proxy", pki.proxy))
 

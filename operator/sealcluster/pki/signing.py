@@ -10,12 +10,12 @@ from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import rsa
-from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError
 from sealcluster.pki.authority import BACKDATE, Authority, issuer_identifier, key_usage
+from sealcluster.pki.chains import Chain, parse_chain, to_pem
 from sealcluster.pki.keys import KeyAlgorithm, PublicKey, accept_public_key, generate_key, key_pem
 from sealcluster.pki.leaf_certificates import LeafSpec
 
@@ -64,6 +64,10 @@ def issue(key: PublicKey, leaf: LeafSpec, ca: Authority, validity: timedelta, no
             reason=Reason.PKI_EXPIRED,
             remedy="check the clock; an expired CA cannot be replaced, because that needs a healthy cluster: create a new one",
         )
+    appended = _appended_certificates(leaf, ca, now)
+    is_kubelet_login = "system:nodes" in leaf.organizations and "client" in leaf.usages
+    if is_kubelet_login:  # a kubelet does not start if any certificate in that file has expired, but renews only by the first
+        ends = min([ends, *(certificate.not_valid_after_utc for certificate in appended)])
     builder = (
         x509.CertificateBuilder()
         .subject_name(_subject(leaf))
@@ -82,8 +86,16 @@ def issue(key: PublicKey, leaf: LeafSpec, ca: Authority, validity: timedelta, no
     names += [x509.IPAddress(ipaddress.ip_address(address)) for address in leaf.addresses]
     if names:
         builder = builder.add_extension(x509.SubjectAlternativeName(names), critical=False)
-    intermediates = ca.intermediates if "server" in leaf.usages else ""
-    return builder.sign(ca.key, hashes.SHA256()).public_bytes(Encoding.PEM).decode() + ca.link + intermediates
+    return to_pem((builder.sign(ca.key, hashes.SHA256()), *appended))
+
+
+def _appended_certificates(leaf: LeafSpec, ca: Authority, now: datetime) -> Chain:
+    """Return the CAs' certificates that follow a new one, without those that have expired."""
+    text = ca.link
+    if "server" in leaf.usages:
+        text += ca.intermediates + "".join(ca.earlier_links)
+    found = parse_chain(text) if text else ()
+    return tuple(certificate for certificate in found if certificate.not_valid_after_utc > now)
 
 
 def create_client(leaf: LeafSpec, ca: Authority, validity: timedelta, now: datetime) -> ClientCertificate:

@@ -22,7 +22,7 @@ from sealcluster.pki.bundle import add_successors, create_pki
 from sealcluster.pki.chains import parse_chain, to_pem
 from sealcluster.pki.custom import check_custom, check_successor, read_custom
 from sealcluster.pki.keys import KeyAlgorithm
-from sealcluster.pki.leaf_certificates import LeafSpec
+from sealcluster.pki.leaf_certificates import LeafSpec, kubelet_certificates
 from sealcluster.pki.name_constraints import check_names
 from sealcluster.pki.signing import create_client
 from sealcluster.render.kubeconfig import admin_kubeconfig
@@ -184,3 +184,27 @@ def test_python_accepts_the_server_by_the_clusters_ca_or_the_root_also_after_a_r
         assert python_accepts(tmp_path, trusted, after.ca)
     assert python_accepts(tmp_path, company, after.ca) == root_suffices
     assert not python_accepts(tmp_path, in_use(after.ca)[0], pki.ca), "the retired CA"
+
+
+@pytest.mark.parametrize(("day", "blocks"), [(10, 2), (60, 1)], ids=["before the old CA ends", "afterwards"])
+def test_nothing_in_a_kubelets_file_expires_before_its_own_certificate(day, blocks):
+    pki = add_successors(cluster_with(issue("short", ROOT, days=50).pair, BEGINNING), BEGINNING, YEARS, {"ca": OTHER.pair})
+    client, _ = kubelet_certificates(NodeIdentity("w1", "10.0.0.1"))
+    made = create_client(client, load_authority("ca", pki.ca), YEARS, BEGINNING + timedelta(day))
+    ends = [certificate.not_valid_after_utc for certificate in parse_chain(made.certificate)]
+    assert len(ends) == blocks
+    assert ends[0] == min(ends) > BEGINNING + timedelta(day)
+
+
+def test_a_pod_accepts_the_server_through_four_rotations_and_no_retired_ca_is_trusted(tmp_path):
+    now = datetime.now(UTC)
+    first = pki = PKI(**create_pki(now, YEARS, KeyAlgorithm.ECDSA_P256).pairs())
+    for number in range(1, 6):
+        former, both = pki, add_successors(pki, now, YEARS)
+        files = {file.path: file.content.decode() for file in authority_files(both)}
+        assert with_keys_of_hosts(former, [files], is_successor).ca == both.ca
+        pki = without_former(both)
+        assert is_successor(pki.ca, in_use(former.ca)[0])
+        assert python_accepts(tmp_path, first.ca[0], pki.ca) == (number < 5)
+        assert python_accepts(tmp_path, in_use(pki.ca)[0], pki.ca)
+        assert not python_accepts(tmp_path, in_use(pki.ca)[0], former.ca)
