@@ -8,6 +8,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.registries import settings_known, wanted_digests, wanted_files, written_files
+from sealcluster.rules.registry_access import reason_to_await_port
 from sealcluster.rules.registry_tls import keys_in_use
 from sealcluster.rules.rootfs_files import files_digest
 
@@ -44,7 +45,7 @@ class Registries(Phase):
             total += 1
             if present != wanted:
                 why = "they differ from spec.registries"
-                actions.append(Action(self.name, WRITE, host.name, why=why, job=REGISTRIES_JOB))
+                actions.append(Action(self.name, WRITE, host.name, why=why, waiting_for=reason_to_await_port(view), job=REGISTRIES_JOB))
         return PhasePlan(tuple(actions), done=total - len(actions), total=total)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:

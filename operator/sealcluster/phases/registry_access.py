@@ -13,7 +13,16 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.distribute_registry import REGISTRY_JOB
 from sealcluster.rules.environment import host_env
-from sealcluster.rules.registry_access import PHASE, given_paths, has_access, next_stage, running_registries, wanted_texts
+from sealcluster.rules.registry_access import (
+    PHASE,
+    given_paths,
+    has_access,
+    has_pull_port,
+    next_stage,
+    reason_to_await_port,
+    running_registries,
+    wanted_texts,
+)
 from sealcluster.rules.registry_tls import ACCESS_JOB, keys_in_use, serves_tls, tls_stage
 from sealcluster.rules.rootfs_files import files_digest
 
@@ -38,12 +47,18 @@ class RegistryAccess(Phase):
             return PhasePlan()
         claimed = [host for host in view.desired if host.done(CLAIM_JOB) and not host.foreign]
         lacking = {host.name: not has_access(view, host) for host in claimed}
-        actions = [Action(self.name, WRITE, name, why="it lacks the current ones", job=ACCESS_JOB) for name in lacking if lacking[name]]
+        actions = [self._write(view, host) for host in claimed if lacking[host.name]]
         done = sum(1 for host in claimed if given_paths(host) and not lacking[host.name])
         total = done + len(actions)
         if view.initialized and next_stage(view) != view.state.registry_tls:
             actions.append(Action(self.name, RECORD, why="that changes with the rootfs image"))
         return PhasePlan(tuple(actions), done=done, total=total)
+
+    def _write(self, view: ClusterView, host: HostView) -> Action:
+        """Plan to write a host's files. One that only pulls follows the registries to another port."""
+        changes_port = bool(given_paths(host)) and not has_pull_port(view, host)
+        waiting_for = reason_to_await_port(view) if changes_port and not view.has_registry(host) else None
+        return Action(self.name, WRITE, host.name, why="it lacks the current ones", waiting_for=waiting_for, job=ACCESS_JOB)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Record the stage, or write a host's files and put them to use."""

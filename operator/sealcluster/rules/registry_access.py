@@ -32,8 +32,8 @@ from sealcluster.rules.registry_tls import (
 
 PHASE = "registry-access"
 PASSWORD_STAYS = (
-    "the password of the cluster registry was not replaced, because hosts pull with it: "
-    "update them to recipe 5 of the built-in Kubernetes, and rotate again"
+    "the password of the cluster registry was not replaced, because hosts pulled with it when the rotation began: "
+    "rotate again once all of them run recipe 5 of the built-in Kubernetes"
 )
 
 
@@ -132,6 +132,20 @@ def reason_to_await_access(view: ClusterView, host: HostView) -> Wait | None:
     if not tls_stage(view) or has_access(view, host):
         return None
     return _wait_for(host)
+
+
+def reason_to_await_port(view: ClusterView) -> Wait | None:
+    """Return the wait of hosts for the first registry that serves at a new pull port. Another process may have that port."""
+    registries = [host for host in running_registries(view) if was_given(host, paths.REGISTRY_KEY)]
+    if not tls_stage(view) or not registries:
+        return None
+    has_moved = any(host.done(ACCESS_JOB) and has_pull_port(view, host) for host in registries)
+    return None if has_moved else _wait_for(registries[0])
+
+
+def has_pull_port(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host was given the spec's pull port."""
+    return has_text(host, paths.REGISTRY_PORT, f"{view.spec.pull_port}\n")
 
 
 def reason_to_await_reopening(view: ClusterView) -> Wait | None:

@@ -180,3 +180,20 @@ def test_workers_pull_from_a_rebuilt_control_plane_with_the_keys_that_they_have(
         assert not takes_pushes(sim, "m1")
 
     simulate(spec(5, registry=CLOSED), scenario)
+
+
+@pytest.mark.thorough
+def test_hosts_do_not_follow_to_a_pull_port_that_another_process_has():
+    async def scenario(sim):
+        await sim.settled()
+        first = sim.machine("m1")
+        first.hardware = replace(first.hardware, busy_ports=frozenset({9100}))
+        sim.submit(spec(5, registry={"pullPort": 9100}))
+        await asyncio.sleep(120)
+        assert "pullPort" in str(sim.last.view.failures)
+        assert list(refused_pulls(sim.model)) == []
+        await sim.apply(spec(5, registry={"pullPort": 5443}))
+        assert {client(sim, name).port for name in HOSTS} == {5443}
+        assert list(refused_pulls(sim.model)) == []
+
+    simulate(spec(5), scenario)
