@@ -34,6 +34,8 @@ REQUESTS = (
 )
 ROTATIONS = (ROTATE_ALL_KEYS_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION)
 """The requests that rotate the CAs, the more urgent one first. They share one record."""
+IMPORTED = "imported"
+"""Stands for the request of a rotation that only the hosts' keys tell of."""
 
 ARMED_FOR = 600.0
 """Seconds for which a refused request waits for its obstacle to go: a host reboots, or an edit of the spec follows."""
@@ -41,7 +43,7 @@ KEPT_SNAPSHOT_REQUESTS = 2000
 """A schedule may ask for snapshots without end, and one snapshot too many does no harm."""
 UNLESS_RUNNING = "@unless-running"
 """End of a value of `rotate-authorities` that a replacement which is under way serves too."""
-_DIGEST_LENGTH = 16
+DIGEST_LENGTH = 16
 
 
 def latest(state: StateRecord, annotation: str) -> str:
@@ -81,7 +83,7 @@ def retirement_value(state: StateRecord) -> str:
 
 def is_served(state: StateRecord, annotation: str, value: str) -> bool:
     """True if the value has begun something, or was refused."""
-    return value == latest(state, annotation) or digest(value)[:_DIGEST_LENGTH] in state.served.get(annotation, ())
+    return value == latest(state, annotation) or digest(value)[:DIGEST_LENGTH] in state.served.get(annotation, ())
 
 
 def refusal_of(state: StateRecord, annotations: Mapping[str, str], annotation: str) -> Refusal | None:
@@ -119,7 +121,7 @@ def unused_value(state: StateRecord, annotation: str, value: str) -> str:
 
 def with_served_digests(state: StateRecord, annotation: str, *digests: str) -> StateRecord:
     """A copy in which the values with these digests are served."""
-    served = tuple(dict.fromkeys((*state.served.get(annotation, ()), *(d[:_DIGEST_LENGTH] for d in digests))))
+    served = tuple(dict.fromkeys((*state.served.get(annotation, ()), *(d[:DIGEST_LENGTH] for d in digests))))
     if annotation == SNAPSHOT_ANNOTATION:
         served = served[-KEPT_SNAPSHOT_REQUESTS:]
     return replace(state, served={**state.served, annotation: served}) if served else state

@@ -678,7 +678,9 @@ class StateRecord(Record):
         """The snapshot has the Nodes of the lost hosts. `kubeadm init` writes everything else again."""
         lost = (name for name, entry in self.inventory.items() if "control-plane" in entry.roles)
         secrets = (Pending.SECRETS,) if self.encryption.request or self.has_rotated_all_keys else ()
-        return replace(self.with_released(*lost), restore=RestoreRecord(self.restore.request, pending=(Pending.NODES, *secrets)))
+        former_cas = (Pending.VERSION,) if self.has_rotated_all_keys else ()  # that step withdraws those in the snapshot
+        pending = (*former_cas, Pending.NODES, *secrets)
+        return replace(self.with_released(*lost), restore=RestoreRecord(self.restore.request, pending=pending))
 
     def without_control_plane(self, snapshot: str) -> StateRecord:
         """A copy from which the next `kubeadm init` builds the control plane again, after all its hosts were lost. `snapshot`: see `rebuild`."""

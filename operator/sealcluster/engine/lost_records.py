@@ -20,6 +20,7 @@ from sealcluster.core.journal_steps import INIT_JOB, INIT_SCRIPT, JOIN_JOB
 from sealcluster.core.key_files import ENCRYPTION_FILE, OWN_FILES, SERVICE_ACCOUNT_FILES, registry_password_in
 from sealcluster.core.ports import PKI
 from sealcluster.core.records_copy import RecordsCopy
+from sealcluster.core.requests import IMPORTED
 from sealcluster.core.state import UNKNOWN_MACHINE, GuestRecord, InitRecord, InventoryEntry, RegistryTls, RotationRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.keys_of_hosts import Files, Succeeds, with_keys_of_hosts
@@ -116,7 +117,7 @@ def rebuilt_state(name: str, spec: SealClusterSpec, hosts: Mapping[str, HostView
         adopted=bool(spec.adopt),
         converted=converted,
         pki_created=True,
-        rotation=RotationRecord("imported", running=True) if rotating(pki) else RotationRecord(),
+        rotation=RotationRecord(IMPORTED, running=True) if rotating(pki) else RotationRecord(),
         generation=str(newest) if confirmed else "",
     )
 

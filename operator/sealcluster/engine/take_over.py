@@ -9,18 +9,18 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import replace
 
-from sealcluster.api import RESTORE_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION
+from sealcluster.api import RESTORE_ANNOTATION, ROTATE_ALL_KEYS_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION
 from sealcluster.core.authorities import rotating
 from sealcluster.core.digest import digest
 from sealcluster.core.journal_steps import RETURN_JOB
 from sealcluster.core.ports import PKI
-from sealcluster.core.requests import ROTATIONS, annotation_of, latest, with_rotation, with_served, with_served_digests
+from sealcluster.core.requests import IMPORTED, annotation_of, is_served, latest, with_rotation, with_served, with_served_digests
 from sealcluster.core.service_account_keys import Stage, stage_of
 from sealcluster.core.state import EncryptionRecord, Pending, RestoreRecord, RotationRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.pki.encryption import key_names
 from sealcluster.rules.etcd.restore import restore_digest, snapshot_of, source_of
-from sealcluster.rules.generations import RestoreStage, no_longer_claimed_hosts, unrecorded_restore, witnesses
+from sealcluster.rules.generations import RestoreStage, no_longer_claimed_hosts, rotations_served_by_hosts, unrecorded_restore, witnesses
 from sealcluster.rules.registry_access import can_replace_password, with_kept_salt
 
 
@@ -53,14 +53,16 @@ def _after_rotation(state: StateRecord, view: ClusterView, ours: PKI, imported: 
 
     If it replaces all keys and is still under way, its phase sees that in the keys, and resumes it.
     """
-    has_other_key = imported.sa != ours.sa
-    if has_other_key:
-        for annotation in ROTATIONS:
-            state = with_served(state, annotation, view.annotations.get(annotation, ""))
+    served = rotations_served_by_hosts(view)
+    has_other_key = imported.sa != ours.sa and ROTATE_ALL_KEYS_ANNOTATION in served  # otherwise a person has replaced it
     is_for_authorities_alone = rotating(imported) and stage_of(imported.sa) is Stage.SETTLED
     rotation = RotationRecord(running=rotating(imported), all_keys=has_other_key and not is_for_authorities_alone)
     annotation = annotation_of(rotation)
-    request = view.annotations.get(annotation) or latest(state, annotation) or "imported"
+    for each, digests in served.items():
+        state = with_served_digests(state, each, *digests)
+    request = view.annotations.get(annotation) or latest(state, annotation) or IMPORTED
+    if served and not is_served(state, annotation, request):  # it came later, perhaps after a leak, and needs keys of its own
+        request = IMPORTED
     return with_rotation(state, replace(rotation, request=request, kept_password=rotation.all_keys and not can_replace_password(view)))
 
 

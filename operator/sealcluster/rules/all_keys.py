@@ -103,6 +103,7 @@ def reason_not_to_finish(view: ClusterView) -> Wait | None:
 
 def follow_up(view: ClusterView) -> Iterator[str]:
     """Yield what the user must change, because a rotation of all keys cannot."""
+    yield "if this rotation had begun before the leak, rotate all keys once more: its new keys have leaked too"
     yield "replace the SSH keys and passwords of the hosts, and the logins of BMCs, registries and the S3 store"
     yield "change the content of all Secrets: whoever has a copy of the old data can read it"
     yield "replace copied kubeconfigs and service-account tokens, such as those in CI systems"

@@ -9,8 +9,15 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from enum import StrEnum
 from functools import lru_cache
+from textwrap import wrap
 
-from sealcluster.api import POWER_ANNOTATION, TAKE_OVER_ANNOTATION, SealClusterSpec
+from sealcluster.api import (
+    POWER_ANNOTATION,
+    ROTATE_ALL_KEYS_ANNOTATION,
+    ROTATE_AUTHORITIES_ANNOTATION,
+    TAKE_OVER_ANNOTATION,
+    SealClusterSpec,
+)
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.generation import Generation, new_manager
@@ -20,7 +27,7 @@ from sealcluster.core.mounts import missing_mounts
 from sealcluster.core.objects import short_list
 from sealcluster.core.plan import Hold, Problem
 from sealcluster.core.ports import PKI
-from sealcluster.core.requests import open_request, with_refusal, with_served_digests
+from sealcluster.core.requests import DIGEST_LENGTH, open_request, with_refusal, with_served_digests
 from sealcluster.core.service_account_keys import Stage, signing_key, stage_of
 from sealcluster.core.state import Refusal, StateRecord, Step
 from sealcluster.core.view import ClusterView
@@ -36,6 +43,10 @@ _TEXTS = "texts"
 _RESTORE = "restore"
 _PROGRESS = "progress"
 _POWER = "power"
+_ROTATIONS = {ROTATE_AUTHORITIES_ANNOTATION: "rotations", ROTATE_ALL_KEYS_ANNOTATION: "rotationsOfAllKeys"}
+"""The parts with the digests of the latest served requests, by annotation."""
+_KEPT_ROTATIONS = 4
+"""No more digests fit into a part."""
 _WORDS = {
     AUTHORITIES: "other CAs",
     ENCRYPTION: "other keys that encrypt Secrets",
@@ -107,6 +118,9 @@ def other_parts(view: ClusterView) -> dict[str, str]:
         parts[_TEXTS] = _short_digest([view.config_texts[reference] for reference in references])
     if served := state.served.get(POWER_ANNOTATION):
         parts[_POWER] = served[-1]
+    for annotation, name in _ROTATIONS.items():
+        if served := state.served.get(annotation):
+            parts[name] = "".join(served[-_KEPT_ROTATIONS:])
     if view.pki is not None:
         parts |= key_parts(view.pki)
     return parts
@@ -120,7 +134,8 @@ def has_texts(state: StateRecord, texts: Sequence[str | None]) -> bool:
 def needs_generation(current: Generation, parts: Mapping[str, str], *, has_work: bool) -> bool:
     """Return whether the records differ from their generation. A field that an earlier release did not compare waits for work."""
     known = dict(current.parts)
-    counted = (name for name in parts if has_work or name in known or not name.startswith("spec.") or not known)
+    may_be_new = ("spec.", *_ROTATIONS.values())
+    counted = (name for name in parts if has_work or name in known or not name.startswith(may_be_new) or not known)
     return any(known.get(name) != parts[name] for name in counted)
 
 
@@ -197,7 +212,7 @@ def _differences_from(view: ClusterView, newest: Generation, parts: Mapping[str,
     ours = view.state.current_generation
     if newest.manager != ours.manager:
         found.append(f"another manager ({newest.manager})")
-    theirs = {name: value for name, value in newest.parts if name not in (_PROGRESS, _POWER)}
+    theirs = {name: value for name, value in newest.parts if name not in (_PROGRESS, _POWER, *_ROTATIONS.values())}
     if view.rebuilding and theirs.get(HOSTS) == dict(ours.parts).get(HOSTS):
         theirs.pop(HOSTS, None)  # the spec has new machines in the place of the lost ones
     for name, value in theirs.items():
@@ -224,6 +239,12 @@ def without_served_power_request(state: StateRecord, view: ClusterView, newer: S
         why = "newer records than these may have carried it out already; if it is still wanted, ask again"
         state = with_refusal(state, POWER_ANNOTATION, Refusal(value, why))
     return with_served_digests(state, POWER_ANNOTATION, theirs)
+
+
+def rotations_served_by_hosts(view: ClusterView) -> dict[str, list[str]]:
+    """Return the digests of the latest requests for rotations that hosts know of, by annotation. Earlier releases told them none."""
+    parts = dict(next(iter(seen_by_hosts(view)), Generation()).parts)
+    return {annotation: wrap(parts[name], DIGEST_LENGTH) for annotation, name in _ROTATIONS.items() if name in parts}
 
 
 def unrecorded_restore(view: ClusterView) -> tuple[str, str] | None:

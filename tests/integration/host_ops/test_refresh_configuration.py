@@ -1,6 +1,7 @@
 """After a restore, kubeadm's configuration is written again, and only add-ons that the cluster has."""
 
 import base64
+import json
 
 import pytest
 
@@ -15,6 +16,7 @@ case $* in
 'get daemonset'*) cat @ROOT@/kube-proxy ;;
 'get deployment'*) cat @ROOT@/coredns ;;
 'get configmap kube-proxy'*) grep -c 'addon kube-proxy' @ROOT@/calls || : ;;
+'patch configmap extension-apiserver-authentication'*) cp in/patch @ROOT@/patch ;;
 replace*) cat >>@ROOT@/written ;;
 *) echo "kubectl $*" >>@ROOT@/calls ;;
 esac
@@ -58,3 +60,13 @@ async def test_addons_are_applied_only_where_the_cluster_has_them(m1, calls, pro
     m1.file("/coredns").write_text(dns)
     await done(m1, RefreshConfiguration(ROOT, "m1", "v1.34.3", "CA", b"kind: ClusterConfiguration\n", addons=True))
     assert calls.read_text().splitlines() == [*expected, "upload-config all"]
+
+
+async def test_after_a_rotation_the_snapshots_cas_are_withdrawn_from_aggregated_api_servers(m1, calls):
+    pem = "-----BEGIN CERTIFICATE-----\nbmV3\n-----END CERTIFICATE-----\n"
+    folder = m1.file("/etc/kubernetes/pki")
+    folder.mkdir(parents=True, exist_ok=True)
+    for name in ("ca.crt", "front-proxy-ca.crt"):
+        (folder / name).write_text(pem)
+    await done(m1, RefreshConfiguration(ROOT, "m1", "v1.34.3", "CA", rotated=True))
+    assert json.loads(m1.file("/patch").read_text()) == {"data": {"client-ca-file": pem, "requestheader-client-ca-file": pem}}

@@ -9,9 +9,11 @@ import pytest
 from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION as RETIRE
 from sealcluster.api import ROTATE_ALL_KEYS_ANNOTATION as ALL_KEYS
 from sealcluster.api import ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION, Reason
+from sealcluster.core.ops import RefreshConfiguration
 from sealcluster.core.paths import REGISTRY_LOGIN, REGISTRY_READERS
 from sealcluster.core.service_account_keys import Stage, stage_of
 from sealcluster.phases import certificates
+from sealcluster.phases.steps import after_restore
 from sealcluster.pki.backup_signature import public_key
 from sealcluster.pki.encryption import key_names
 from sealcluster.rules import all_keys
@@ -84,6 +86,7 @@ def test_every_key_is_replaced_and_the_last_backup_has_the_new_ones():
             words in left for words in ("SSH keys", "content of all Secrets", "ci/deployer", "--signed-by", "registry was not replaced")
         )
         assert "no backup" not in left
+        assert "had begun before the leak" in left
         assert refused == []
 
     simulate(backed_up(*HOSTS), scenario)
@@ -171,6 +174,28 @@ def test_records_from_before_it_take_over_in_each_stage(stage):
     simulate(cluster(*HOSTS), scenario)
 
 
+@pytest.mark.thorough
+@pytest.mark.parametrize("has_ended", [True, False])
+def test_a_request_that_the_lost_records_never_served_gets_keys_of_its_own(has_ended):
+    async def scenario(sim):
+        await sim.settled()
+        old, later = backup_of(sim), dict.fromkeys(AT_ONCE, "2")
+        ask(sim, AT_ONCE if has_ended else {ALL_KEYS: "1"})
+        await (sim.settled() if has_ended else approval(sim))
+        stolen = steal(sim)
+        await bring_back(sim, old, annotations=later)
+        await stopped(sim)
+        take_over(sim)
+        if not has_ended:
+            assert f"{RETIRE}=imported" in (await approval(sim)).remedy
+            ask(sim, later | {RETIRE: "imported"})
+            await sim.until(lambda r: r.view.state.rotation.request == "2")
+            ask(sim, later)
+        await finished(sim, stolen)
+
+    simulate(cluster("m1"), scenario)
+
+
 @pytest.mark.parametrize("old_records", [False, pytest.param(True, marks=pytest.mark.thorough)])
 def test_the_registry_refuses_both_old_logins_and_no_pull(old_records):
     async def scenario(sim):
@@ -204,6 +229,32 @@ def test_token_secrets_that_a_restore_brings_back_are_renewed():
         assert sim.kube.token_secrets["ci/deployer"] not in stolen
 
     simulate(cluster("m1", "w1"), scenario)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("rebuilds", [False, True])
+def test_old_data_do_not_leave_aggregated_api_servers_with_the_old_cas(monkeypatch, rebuilds):
+    refreshes = []
+
+    def noted(*arguments, **more):
+        refreshes.append(RefreshConfiguration(*arguments, **more))
+        return refreshes[-1]
+
+    async def scenario(sim):
+        await sim.settled()
+        request = await snapshot(sim)
+        await sim.apply(sim.desired.spec, annotations=AT_ONCE)
+        if rebuilds:
+            await sim.operators[-1].kill()
+            await scenarios.lose_control_plane(sim)
+            sim.start()
+        else:
+            await restore(sim, request)
+        await sim.settled(1500)
+        assert any(refresh.rotated for refresh in refreshes)
+
+    monkeypatch.setattr(after_restore, "RefreshConfiguration", noted)
+    simulate(registry.spec(5, "m1", "w1"), scenario)
 
 
 def test_a_backup_that_cannot_be_made_is_left_to_the_user():

@@ -156,3 +156,5 @@ class RefreshConfiguration(Op):
     """Parts in the store with a kubeadm to use instead of the installed one."""
     files: tuple[File, ...] = ()
     """The API server's files that the configuration names."""
+    rotated: bool = False
+    """Also remove former CAs from those that aggregated API servers accept."""

@@ -6,7 +6,7 @@ from functools import partial
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
-from sealcluster.core.authorities import in_use
+from sealcluster.core.authorities import in_use, replaced
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
@@ -54,6 +54,7 @@ async def refresh_configuration(context: Context, view: ClusterView, refresh: Re
         addons=Pending.ADDONS in refresh.parts,
         parts=image_parts,
         files=api_server_files(view) if config else (),
+        rotated=replaced(view.pki),
     )
     begun = partial(with_proxy_change_begun, view, replaces_pods=True)
     if op.addons and begun(view.state) != view.state:

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION, ROTATE_ALL_KEYS_ANNOTATION
 from sealcluster.core.ports import PKI
-from sealcluster.core.requests import ROTATIONS, UNLESS_RUNNING, with_rotation, with_served
+from sealcluster.core.requests import IMPORTED, ROTATIONS, UNLESS_RUNNING, with_rotation, with_served
 from sealcluster.core.service_account_keys import with_successor
 from sealcluster.core.state import RotationRecord, StateRecord
 from sealcluster.core.view import ClusterView
@@ -65,7 +65,9 @@ async def resume(context: Context, view: ClusterView, pki: PKI) -> None:
     Keys that do not show whether they are new are replaced once more.
     """
     await context.executor.replace_pki(await _with_new_password(context, view, pki))
-    request = view.annotations.get(ROTATE_ALL_KEYS_ANNOTATION) or "imported"
+    rotation = view.state.rotation
+    was_taken_over = rotation.running and rotation.all_keys  # the annotation may then hold a later request
+    request = rotation.request if was_taken_over else view.annotations.get(ROTATE_ALL_KEYS_ANNOTATION) or IMPORTED
     await context.executor.update_state(lambda state: _with_begun(view, state, request, all_keys=True))
 
 

@@ -1,6 +1,6 @@
 # Writes again what kubeadm keeps in the cluster, after a restore of etcd has taken it back. Static pods and kubelets stay as they are.
-# Uses: store kubeadm api_server_files
-# Inputs: root node version addons parts in/ca in/config in/files
+# Uses: store kubeadm api_server_files client_authorities
+# Inputs: root node version addons rotated parts in/ca in/config in/files
 doing="bringing kubeadm's configuration up to date"
 
 system() {
@@ -26,6 +26,7 @@ refresh_addons() {
 }
 
 publish_authority
+[ -z "$rotated" ] || withdraw_former_authorities
 system get configmap kubeadm-config -o yaml >in/stored || fail "$doing: reading the ConfigMap kubeadm-config failed"
 stored=$(sed -n 's/^ *kubernetesVersion: *//p' in/stored | head -n 1)
 if ! [ -s in/config ]; then
