@@ -257,6 +257,23 @@ def test_old_data_do_not_leave_aggregated_api_servers_with_the_old_cas(monkeypat
     simulate(registry.spec(5, "m1", "w1"), scenario)
 
 
+@pytest.mark.thorough
+def test_it_goes_on_after_a_rebuild_of_the_control_plane():
+    async def scenario(sim):
+        await sim.settled()
+        stolen = steal(sim)
+        await snapshot(sim)
+        ask(sim, {ALL_KEYS: "1"})
+        await approval(sim)
+        await sim.operators[-1].kill()
+        await scenarios.lose_control_plane(sim)
+        sim.start()
+        ask(sim, AT_ONCE)
+        await finished(sim, stolen)
+
+    simulate(registry.spec(5, "m1", "w1"), scenario)
+
+
 def test_a_backup_that_cannot_be_made_is_left_to_the_user():
     async def scenario(sim):
         await begin(sim)

@@ -8,7 +8,9 @@ import copy
 import hashlib
 import re
 
+from sealcluster.core.authorities import certificates
 from sealcluster.core.images import version_numbers
+from sealcluster.core.key_files import SUCCESSORS
 from sealcluster.core.ops import (
     KubeadmInit,
     KubeadmJoin,
@@ -190,6 +192,9 @@ async def init(run: Execution, op: KubeadmInit) -> None:
             raise Failed(66, "starting etcd from the snapshot: the snapshot is not on this host")
         for name, value in run.model.snapshots[op.snapshot].items():
             setattr(kube, name, copy.deepcopy(value))
+        # During a rotation, workers may have the new CA already.
+        for successor in certificates((machine.files.text(f"{SUCCESSORS['ca']}.crt"), ""))[:1]:
+            run.model.control_planes.by_ca[successor] = kube
     api_server_files.store(machine, kube, op.config)
     write_kubeconfig(run, ADMIN_CONF, kube)
     write_kubelet_conf(machine, kube.domain, kube.port)
