@@ -68,7 +68,6 @@ _ONLY_IF_SET = frozenset(
         "serial_number",
         "system_digest",
         "token_secrets",
-        "tokens_renewed_at",
         "unfinished",
         "urgent",
     }
@@ -305,10 +304,8 @@ class RotationRecord(Record):
     """True until a rotation of all keys has ended with its backup."""
     kept_password: bool = False
     """True if the registry's password could not be replaced with the other keys."""
-    tokens_renewed_at: float = 0.0
-    """When all kubelets and token Secrets had got new tokens; 0: not yet."""
     token_secrets: tuple[str, ...] = ()
-    """The first few of these Secrets, as ``<namespace>/<name>``."""
+    """The first few Secrets with service-account tokens, as ``<namespace>/<name>``."""
 
 
 @dataclass(frozen=True, slots=True)

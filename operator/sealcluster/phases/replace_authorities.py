@@ -67,7 +67,6 @@ TRUST = ActionType("trust", "change to the new CAs", Stops.ETCD)
 RESUME = ActionType("resume", "continue the rotation of all keys", Stops.NOTHING)
 SIGN = ActionType("sign", "sign tokens with the new key", Stops.NOTHING)
 LOAD = ActionType("load", "restart with the new service-account key", Stops.API_SERVER)
-TOKENS = ActionType("tokens", "renew the tokens in Secrets", Stops.NOTHING)
 FINISH = ActionType("finish", "end the rotation of all keys", Stops.NOTHING)
 
 
@@ -164,8 +163,6 @@ class ReplaceAuthorities(Phase):
             return PhasePlan(actions, done=total - len(kubelets), total=total)
         if unrenewed is not None:
             return PhasePlan((replace(self._retire(view), waiting_for=waits.certificates(unrenewed)),), done=total, total=total)
-        if view.state.rotation.unfinished and not view.state.rotation.tokens_renewed_at:
-            return self._step(TOKENS, "the old key signed them", all_keys.reason_to_await_controllers(view))
         if retiring(view):
             return PhasePlan((self._retire(view),), done=total, total=total)
         return PhasePlan(problems=(self._awaiting_approval(view),), done=total, total=total)
@@ -177,7 +174,6 @@ class ReplaceAuthorities(Phase):
         remedy = f"once people and tools have the new kubeconfig, run: {command}"
         if view.state.rotation.all_keys:
             text = "the old CAs and keys are still accepted, with every kubeconfig and token from before the rotation"
-            remedy = f"once people and tools have the new kubeconfig and new tokens, run: {command}"
         elif requested(view, ROTATE_ALL_KEYS_ANNOTATION):
             text += "; the rotation of all keys cannot begin until they are retired"
             remedy += "" if view.by_operator else ", then repeat this command"
@@ -258,12 +254,9 @@ class ReplaceAuthorities(Phase):
             load = LoadServiceAccountKeys(service_account_files(pki))
             job = Job(SERVICE_ACCOUNT_JOB, all_keys.stage_digest(pki), load, timeout=RESTART_TIMEOUT)
             await executor.run(action.host, job, reason=Reason.CERTIFICATE_FAILED)
-        elif action.type is TOKENS:
-            names = await executor.workload.renew_tokens(context.certs.token_key_id(pki))
-            await _record(context, tokens_renewed_at=context.clock.now(), token_secrets=names[: all_keys.LISTED_SECRETS + 1])
         elif action.type is RETIRE:
             if view.state.rotation.all_keys:
-                await executor.workload.delete_bootstrap_tokens()
+                await _end_stored_tokens(context, pki)
             await _record(context, running=False)
             await executor.replace_pki(replace(without_former(pki), sa=without_former_key(pki.sa)))
         elif action.type is FINISH:
@@ -285,6 +278,16 @@ class ReplaceAuthorities(Phase):
         if action.host:
             return (action.host,)
         return [host.name for host in view().control_plane]
+
+
+async def _end_stored_tokens(context: Context, pki: PKI) -> None:
+    """Renew the tokens in Secrets, and delete the bootstrap tokens.
+
+    It must not come before the approval: API servers refuse a token as soon as its Secret holds another one.
+    """
+    names = await context.executor.workload.renew_tokens(context.certs.token_key_id(pki))
+    await context.executor.workload.delete_bootstrap_tokens()
+    await _record(context, token_secrets=names[: all_keys.LISTED_SECRETS + 1])
 
 
 async def _record(context: Context, **changes: Any) -> None:

@@ -9,15 +9,13 @@ from sealcluster.core.service_account_keys import Stage, stage_of
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
-from sealcluster.rules.certificates import SERVICE_ACCOUNT_JOB, has_other_service_account_key
+from sealcluster.rules.certificates import KUBELET_TRUST_JOB, SERVICE_ACCOUNT_JOB, has_other_service_account_key
 from sealcluster.rules.encryption import reason_to_keep_key
 from sealcluster.rules.etcd.snapshots import has_failed_snapshot, keys_awaiting_backup, keys_awaiting_snapshot
 from sealcluster.rules.join import may_be_joining
 from sealcluster.rules.names import BACKUPS, ETCD_SNAPSHOTS
 from sealcluster.rules.registry_access import PASSWORD_STAYS, reason_to_wait_for_registry
 
-LEADER_ELECTION = 30.0
-"""Seconds after the restart of a controller manager by which one of them leads again."""
 TOKEN_RELOAD = 150.0
 """Seconds until pods use a new token. A kubelet updates their files within 90 seconds, and clients read them once a minute."""
 LISTED_SECRETS = 20
@@ -62,22 +60,15 @@ def reason_to_await_api_servers(view: ClusterView) -> Wait | None:
     return next((waits.join(host) for host in view.control_plane if may_be_joining(view, host)), None)
 
 
-def reason_to_await_controllers(view: ClusterView) -> Wait | None:
-    """Return the wait for the controller manager that fills token Secrets. Without it, pods would see them empty."""
-    if not view.cluster.reachable:
-        return waits.for_health("an API server")
-    if any(abs(view.seconds_since(host, SERVICE_ACCOUNT_JOB)) < LEADER_ELECTION for host in view.joined_control_plane):
-        return waits.for_time("the controller managers to elect a leader")
-    return None
-
-
 def reason_to_keep_former_keys(view: ClusterView) -> Wait | None:
     """Return what the removal of the former keys waits for in a rotation of all keys."""
     if not view.state.rotation.unfinished:
         return None
     if view.state.encryption.key:  # the last backup follows the removal, and the former key must not open its Secrets
         return ENCRYPTION_KEY
-    if abs(view.now - view.state.rotation.tokens_renewed_at) < TOKEN_RELOAD:
+    if not view.cluster.reachable:
+        return waits.for_health("an API server")
+    if any(abs(view.seconds_since(host, KUBELET_TRUST_JOB)) < TOKEN_RELOAD for host in view.desired):
         return waits.for_time("pods to read their new tokens")
     return None
 

@@ -103,6 +103,7 @@ def test_old_tokens_work_until_a_person_retires_them_and_an_earlier_approval_doe
         assert f"{RETIRE}=1@again" in (await approval(sim)).remedy
         await asyncio.sleep(600)
         assert stolen & sim.model.pods.token_keys["m1", "kube-apiserver.yaml"].accepted
+        assert sim.kube.token_secrets["ci/deployer"] in stolen, "copies of a token end as soon as its Secret changes"
         assert json.loads(sim.management.state)["format"] == 2, "earlier releases must refuse it"
         ask(sim, earlier | {ALL_KEYS: "1", RETIRE: "1@again"})
         await finished(sim, stolen)
