@@ -81,8 +81,8 @@ class MarkedCerts(ModelCerts):
         super().__init__(*args)
         self.keys: set[str] = set()
 
-    async def create(self, policy: Any) -> Any:
-        pki = await super().create(policy)
+    async def create(self, policy: Any, **options: Any) -> Any:
+        pki = await super().create(policy, **options)
         # needed because the model's keys and certificates have the same body
         pairs = {
             name: (getattr(pki, name)[0], certificate_texts.write("PRIVATE KEY", secret=canary(f"{name} {self.created}")))

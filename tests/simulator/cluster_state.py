@@ -17,8 +17,8 @@ from simulator.model.kube import ModelKube
 from simulator.model.machine import Machine
 from simulator.simulation import Simulation
 
-_CHANCE = {"begins", "expires", "issuer", "link", "key", "serial"}
-"""What differs between any two certificates."""
+_CHANCE = {"begins", "expires", "issuer", "link", "key", "serial", "made"}
+"""What differs between any two certificates or keys."""
 _PEM = re.compile(r"-----BEGIN [A-Z ]+-----\ney[^-]+-----END [A-Z ]+-----")
 _TIME_OR_SALT = re.compile(r"\d{4}-\d\d-\d\dT[\d:]{8}Z|\$2b\$\S+")
 

@@ -129,6 +129,7 @@ def test_a_change_that_waits_hides_neither_a_patch_nor_the_end_of_life(cli, mirr
 @pytest.mark.parametrize(
     ("typo", "to"), [("kubernetes:v1.33.4", "v1.34.3"), pytest.param("kubernetes:v1.43.3", "v1.34.9", marks=pytest.mark.thorough)]
 )
+@pytest.mark.sampled
 def test_to_replaces_a_reference_that_was_refused(cli, mirror, typo, to):
     create(cli)
     mirror.add_kubernetes("v1.34.9")
