@@ -97,3 +97,8 @@ def test_releasing_a_host_ends_its_etcd_change():
     entry = InventoryEntry("m3", "10.0.0.3", 22, ("control-plane",), "id3", "")
     assert FULL.with_host(entry).changing == "m3"
     assert FULL.with_host(entry).without_host("m3").changing == ""
+
+
+@pytest.mark.parametrize(("drained", "is_update"), [("", False), ("maintenance", False), ("a boot ID", True)])
+def test_only_a_boot_id_marks_a_drain_for_an_update(drained, is_update):
+    assert replace(FULL.inventory["m1"], drained=drained).drained_for_update is is_update
