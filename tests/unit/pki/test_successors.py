@@ -71,7 +71,8 @@ def test_everybody_accepts_what_the_new_one_signs(both, tmp_path, name):
 def test_authorities_can_be_replaced_again(both):
     again = add_successors(without_former(both), NOW + timedelta(days=300), YEARS)
     assert rotating(again)
-    assert len(certificates(again.ca)) == 3
+    _former, _new, earlier_link, _link = certificates(again.ca)
+    assert earlier_link == certificates(both.ca)[-1], "pods from before the first rotation need it"
     assert len({certificate.subject for certificate in map(parsed, certificates(again.ca))}) == 2
     assert in_use(again.ca) == in_use(without_former(both).ca)
 
