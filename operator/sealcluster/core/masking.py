@@ -17,7 +17,7 @@ from urllib.parse import quote, unquote
 from sealcluster.api.reasons.catalog import CATALOGUE
 from sealcluster.api.remedies import in_both_wordings
 from sealcluster.core.errors import SealError
-from sealcluster.core.redact import MASK, MIN_LENGTH, Redactor, in_base64
+from sealcluster.core.redact import MASK, MIN_LENGTH, Redactor, in_base64, telling_lines
 
 _ORDINARY = re.compile(
     r"""[a-z]{1,12} | [a-z]{1,8}-[a-z]{1,8} | [A-Z]{1,8} | (?:[A-Z][a-z]{1,14}){1,4}  # info, kube-system, HTTP, IfNotPresent
@@ -100,6 +100,7 @@ class _Finder:
         either_word = "|".join(map(re.escape, sorted(words)))
         self._words = re.compile(rf"(?<![\w-])(?:{either_word})(?![\w-])") if words else None
         long = {secret for secret in own if len(secret) > _SHORTEST_PIECE and "\n" not in secret}
+        long.update(*map(telling_lines, own))
         self._long = sorted(long | set(map(in_base64, long)))
         self._results: dict[str, str] = {}
 

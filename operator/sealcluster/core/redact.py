@@ -127,12 +127,17 @@ def _inside_base64(secret: str) -> Iterator[str]:
         yield base64.b64encode(data[offset : offset + 3 * whole_groups]).decode()
 
 
+def telling_lines(secret: str) -> set[str]:
+    """Return the lines of a secret that are secrets by themselves, such as those of a key's body."""
+    lines = (line.strip() for line in secret.splitlines())
+    return {line for line in lines if len(line) >= 16 and not line.startswith("-----")}
+
+
 def _forms(secret: str) -> set[str]:
     stripped = secret.strip()
     forms = {stripped, in_base64(stripped)}
-    lines = [line.strip() for line in stripped.splitlines()]
-    if len(lines) > 1:
-        forms |= {line for line in lines if len(line) >= 16 and not line.startswith("-----")}
+    if len(stripped.splitlines()) > 1:
+        forms |= telling_lines(stripped)
     elif len(stripped) >= _LONG_ENOUGH_INSIDE:
         forms.update(_inside_base64(stripped))
     return {form for form in forms if len(form) >= MIN_LENGTH}

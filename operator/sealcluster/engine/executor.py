@@ -25,7 +25,6 @@ from sealcluster.core.ops import OWN_FAILURE, PIECE, EtcdMember, File, Job, JobR
 from sealcluster.core.plan import Action
 from sealcluster.core.ports import PKI, Backups, FactsQuery, Fence, Management, PartFiles, Progress, Records, Workload
 from sealcluster.core.ports.power import BmcTarget, Power, System
-from sealcluster.core.redact import whole_words
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.async_utils import monotonic
@@ -205,7 +204,7 @@ class Executor:
             return
         packages = " ".join(installation.packages)
         command = f"{installation.manager} install {packages}"
-        cause = whole_words(decisive_line(result.log), 300) or f"exit code {result.rc}"
+        cause = decisive_line(result.log)[:300] or f"exit code {result.rc}"
         error_class = TerminalError if result.rc == PERMANENT_FAILURE else TransientError
         raise error_class(
             f"installing {packages} on {host}: {cause}",
@@ -378,8 +377,8 @@ def _job_error(host: str, job: Job, result: JobResult, reason: Reason) -> JobFai
         remedy = worded("free disk space on the host{}", retried("; the step is retried by itself"))
     else:
         cause = f"exit code {result.rc}"
-        if line := whole_words(decisive_line(result.log).strip(), 300):
-            cause += f": {line}"
+        if line := decisive_line(result.log):
+            cause += f": {line.strip()[:300]}"
         if result.output.strip() == OWN_FAILURE:
             reason = Reason.HOST_CHANGE_FAILED
     return JobFailed(
