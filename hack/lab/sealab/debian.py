@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import tempfile
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 
 from sealab.command import progress
@@ -65,7 +65,13 @@ def repository(packages: Sequence[str]) -> Path:
 
 def foreign(packages: Sequence[str], arch: str) -> Path:
     """Returns the same as `installed` for another architecture, in the versions that Debian has on first use."""
-    return _cached(arch, packages, lambda pinned, target: _extract(pinned, target, f"--architectures={arch}"))
+    return _cached(arch, packages, partial(_extract, arch=arch))
+
+
+def containerd_17(arch: str = "amd64") -> Path:
+    """Returns the folder with containerd 1.7, its shim and ctr. They are Debian 13's, and also run with Debian 12's C library."""
+    extract = partial(_extract, suite="trixie", arch=arch)
+    return _cached(f"trixie-{arch}", ["containerd"], extract) / "usr/bin"
 
 
 def with_libraries(root: Path, programs: Iterable[str]) -> Iterator[Entry]:
@@ -135,15 +141,15 @@ def _index(pinned: dict[str, str], target: Path) -> None:
     (target / "Packages").write_text("\n".join(entries))
 
 
-def _extract(pinned: dict[str, str], target: Path, *options: str) -> None:
+def _extract(pinned: dict[str, str], target: Path, *, suite: str = _SUITE, arch: str = "") -> None:
     command = [
         "mmdebstrap",
         "--quiet",
         "--variant=extract",
-        *options,
+        *([f"--architectures={arch}"] if arch else []),
         f"--include={','.join(pinned)}",
         *_proxy_options(),
-        _SUITE,
+        suite,
         str(target),
     ]
     if mirror := os.environ.get("SEALAB_MIRROR"):

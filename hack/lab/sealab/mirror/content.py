@@ -16,9 +16,11 @@ from sealab.errors import LabError
 from sealab.gobuild import origin
 from sealab.mirror import add_ons, cilium, cloudnative_pg, files, images, operator_sources
 from sealab.paths import CACHE, locked
-from sealab.versions import HELM_4
+from sealab.versions import HELM_4, minor
 
 FLANNEL = f"flannel:{images.FLANNEL}"
+
+_FIRST_MINOR_WITH_CONTAINERD_2 = 30
 
 _CODE = ("containers.py", "debian.py", "mirror/files.py", "mirror/images.py", "oci/images.py", "oci/layers.py")
 
@@ -80,6 +82,10 @@ def _parts(ref: str, *, arm64: bool, upgrades: bool = True) -> list[_Part]:
             files.write_kubernetes(folder, version, arch)
         images.write_kubernetes(folder, version, others)
 
+    def containerd_17(folder: Path) -> None:
+        for cpu in ("amd64", *others):
+            files.write_containerd_17(folder, cpu)
+
     if ref == FLANNEL:
         return [_Part("flannel", [*containers.inputs(), *others], lambda folder: images.write_flannel(folder, others))]
     if name == operator_sources.NAME:
@@ -98,6 +104,8 @@ def _parts(ref: str, *, arm64: bool, upgrades: bool = True) -> list[_Part]:
         _Part("runtime", [*containers.inputs(), *map(origin, tools), origin("helm", HELM_4), *others], runtime),
         _Part(f"kubernetes-{version}", [*containers.inputs(version), *others], kubernetes),
     ]
+    if minor(version) < _FIRST_MINOR_WITH_CONTAINERD_2:
+        parts.append(_Part("containerd-1.7", others, containerd_17))
     if upgrades and containers.late_etcd(version):
         parts.append(_Part(f"late-etcd-{version}", containers.inputs(version), lambda folder: images.write_late_etcd(folder, version)))
     return parts

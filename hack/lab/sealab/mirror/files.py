@@ -9,17 +9,19 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from sealab.containers import CNI_PLUGINS, CONTROL_PLANE, kubeadm_images
-from sealab.debian import foreign
+from sealab.debian import containerd_17, foreign
 from sealab.gobuild import binaries, binary, module_folder
 from sealab.oci import Blobs, Entry, layer
 from sealab.oci.images import link_or_copy
 from sealab.versions import COMPILED, HELM_4, minor
 
-_CONTAINERD = ("2.3.7", "2.3.8", "1.7.32", "1.7.34", "1.7.36")
+_CONTAINERD = ("2.3.7", "2.3.8")
+_CONTAINERD_17 = ("1.7.32", "1.7.34", "1.7.36")
 _REGISTRY = ("3.1.2", "3.1.3")
-_CRICTL = tuple(f"1.{number}.0" for number in range(24, 38))
+_CRICTL = tuple(f"1.{number}.0" for number in range(23, 38))
 """The lab has one build of each. It is served under all these versions."""
 _RUNC, _CNI = "1.5.3", "1.9.1"
+_CONTAINERD_PROGRAMS = ("containerd", "containerd-shim-runc-v2", "ctr")
 
 _BARE, _LINE, _NAMED = "{digest}", "{digest}\n", "{digest}  {name}\n"
 """Forms of checksum files."""
@@ -54,16 +56,12 @@ def write_kubernetes(folder: Path, version: str, arch: str) -> None:
 def write_runtime(folder: Path, arch: str, *, earlier_recipes: bool = True) -> None:
     """Writes containerd, runc, crictl, the CNI plugins, the registry and Helm. Only `earlier_recipes` take Helm 3."""
     cpu = arch or "amd64"
-    containerd = binaries(["containerd", "containerd-shim-runc-v2", "ctr"], arch=arch)
     node = binaries(["crictl", "registry", "coredns", "flanneld", "install-conf"], arch=arch)  # one `go build`
 
     def github(repository: str, version: str) -> Path:
         return folder / "files/github.com" / repository / "releases/download" / f"v{version}"
 
-    archive = _archive(folder, {f"bin/{name}": path for name, path in containerd.items()})
-    for version in _CONTAINERD:
-        name = f"containerd-static-{version}-linux-{cpu}.tar.gz"
-        _publish(archive, github("containerd/containerd", version) / name, ".sha256sum", _NAMED)
+    _write_containerd(folder, binaries(_CONTAINERD_PROGRAMS, arch=arch), _CONTAINERD, cpu)
 
     archive = _archive(folder, {"crictl": node["crictl"]})
     for version in _CRICTL:
@@ -93,6 +91,18 @@ def write_runtime(folder: Path, arch: str, *, earlier_recipes: bool = True) -> N
     release = github("opencontainers/runc", _RUNC)
     link_or_copy(runc, release / f"runc.{cpu}")
     (release / "runc.sha256sum").write_text(_SIGNED.format(lines="".join(_runc_checksums(release))))
+
+
+def write_containerd_17(folder: Path, cpu: str) -> None:
+    """Writes containerd 1.7, which old versions of Kubernetes get."""
+    _write_containerd(folder, {name: containerd_17(cpu) / name for name in _CONTAINERD_PROGRAMS}, _CONTAINERD_17, cpu)
+
+
+def _write_containerd(folder: Path, programs: Mapping[str, Path], versions: Iterable[str], cpu: str) -> None:
+    archive = _archive(folder, {f"bin/{name}": path for name, path in programs.items()})
+    for version in versions:
+        release = folder / f"files/github.com/containerd/containerd/releases/download/v{version}"
+        _publish(archive, release / f"containerd-static-{version}-linux-{cpu}.tar.gz", ".sha256sum", _NAMED)
 
 
 def _runc_checksums(release: Path) -> Iterable[str]:
