@@ -58,6 +58,8 @@ nav:
   - Upgrade Kubernetes and the OS: upgrades.md
   - The upgrade command: upgrade-command.md
   - Kubelet and control-plane settings: kubelet.md
+  - Prepare hosts with scripts: host-scripts.md
+  - GPU nodes: gpu.md
   - Node auto-repair: sick-hosts.md
   - Node fencing: dead-hosts.md
   - Certificates and CAs: certificates.md

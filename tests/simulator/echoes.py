@@ -27,7 +27,7 @@ from simulator.simulation import Simulation
 
 KINDS = (
     *("password", "key", "passphrase", "sudo", "host", "bastion", "pull", "registry", "mirror", "s3-id", "s3-key", "config", "values"),
-    *("authentication", "audit", "admission", "variable", "proxy", "bmc"),
+    *("authentication", "audit", "admission", "variable", "proxy", "bmc", "script"),
 )
 WORDS = {kind: f"c4n{hashlib.sha256(kind.encode()).hexdigest()[:17]}" for kind in KINDS}
 _TELLING = 10
@@ -56,6 +56,7 @@ SECRETS = {
     "bmc": {"username": "user", "password": WORDS["bmc"]},
     "s3": {"AWS_ACCESS_KEY_ID": WORDS["s3-id"], "AWS_SECRET_ACCESS_KEY": WORDS["s3-key"] + "\n"},
     "config": {"text": f'[plugin]\nlicence = "{WORDS["config"]}"\n'},
+    "script": {"text": f"export LICENCE={WORDS['script']}\n"},
     "values": {"text": f"mail: {{login: {WORDS['values']}}}"},
     "authentication": {"text": logins.authentication(WORDS["authentication"])},
     "audit": {"text": f"apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{{level: None, users: [{WORDS['audit']}]}}]\n"},
@@ -90,6 +91,7 @@ def with_secrets(spec: SealClusterSpec) -> SealClusterSpec:
     more = {
         "pullSecretRefs": [{"name": "pull"}],
         "configs": [{"path": "etc/model.conf", "strategy": "override", "dataFrom": _source("config")}],
+        "hostScripts": [{"name": "licence", "scriptFrom": _source("script")}],
         "registries": [registry | {"mirrors": [mirror]}],
         "etcd": {"backup": store | access},
         "apiServer": files,

@@ -76,6 +76,12 @@ VALUES: Mapping[str, Sequence[Any]] = {
     "hosts[].kubelet": [{"maxPods": 50}, {"maxPods": 60, "imageGCHighThresholdPercent": 90}],
     "hosts[].bmc": [Of(name, bmcs.entry(name)) for name in ("m1", "w1")],
     "env": _ENV,
+    "hostScripts[].name": ["renamed"],
+    "hostScripts[].hostSelector": [{"gpu": "yes"}],
+    "hostScripts[].script": ["echo edited", "touch /run/sealcluster-reboot"],
+    "hostScripts[].env": [{"DEVICE": "/dev/sdb"}],
+    "hostScripts[].timeout": ["5m"],
+    "hostScripts[]": [{"name": "referenced", "scriptFrom": {"configMapKeyRef": _key("task")}}],
     "configs[].path": ["etc/model.conf", "etc/own.conf", "cri/registry"],
     "configs[].match": ["kubernetes"],
     "configs[].data": ["b: 2\n", "c: 3\n"],
@@ -138,6 +144,7 @@ VALUES: Mapping[str, Sequence[Any]] = {
 
 SECTIONS: Mapping[str, Mapping[str, Any]] = {
     "hosts[].taints[]": {"key": "dedicated", "effect": "PreferNoSchedule"},
+    "hostScripts[]": {"name": "own", "script": "true"},
     "configs[]": {"path": "etc/own.conf", "match": "kubernetes", "data": "a: 1\n"},
     "registries[]": {"name": "git.example"},
     "registries[].mirrors[]": {"url": "https://mirror.example"},
@@ -169,6 +176,7 @@ UNVARIED: Mapping[str, str] = {
     "hosts[].ssh": _ACCESS,
     "hosts[].maintenance": "such a host is left as it is, and does not join a new cluster",
     "ssh": _ACCESS,
+    "hostScripts[].scriptFrom": "it excludes script, so the values of hostScripts[] have it",
     "configs[].dataFrom": "it excludes data, so the values of configs[] have it",
     "network.podSubnetIPv6": "it is immutable, and needs machines with IPv6",
     "network.serviceSubnetIPv6": "it is immutable, and needs machines with IPv6",
@@ -220,7 +228,7 @@ def is_within(path: str, section: str) -> bool:
 def unlisted(model: type[ApiModel] = SealClusterSpec) -> list[str]:
     """Return the fields that get no values and have no reason for that."""
     # A new field of an entry or a section must be listed itself, although whole ones are drawn too.
-    wholes = VALUES.keys() - {"images[]", "hosts[]", "hosts[].taints", "configs[]"}
+    wholes = VALUES.keys() - {"images[]", "hosts[]", "hosts[].taints", "configs[]", "hostScripts[]"}
     known = (*wholes, *UNVARIED)
     return [field.path for field in fields(model) if not field.own_values and not any(is_within(field.path, each) for each in known)]
 

@@ -141,6 +141,7 @@ class Reason(StrEnum):
     HOST_NEEDS_REPAIR = "HostNeedsRepair"
     NODE_PRESSURE = "NodePressure"
     SETTINGS_FAILED = "SettingsFailed"
+    HOST_SCRIPT_FAILED = "HostScriptFailed"
     TASK_FAILED = "TaskFailed"
     REBOOT_FAILED = "RebootFailed"
     DRAIN_BLOCKED = "DrainBlocked"

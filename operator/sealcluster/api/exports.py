@@ -37,6 +37,7 @@ from sealcluster.api.field_errors import FieldError as FieldError
 from sealcluster.api.field_errors import InvalidSealCluster as InvalidSealCluster
 from sealcluster.api.gates import Gate as Gate
 from sealcluster.api.health_checks import HealthChecks as HealthChecks
+from sealcluster.api.host_scripts import HostScript as HostScript
 from sealcluster.api.hosts import Host as Host
 from sealcluster.api.hosts import Taint as Taint
 from sealcluster.api.hosts import TaintEffect as TaintEffect

@@ -171,7 +171,7 @@ class Rollout(ApiModel):
 
     approval: Approval = Approval.AUTOMATIC
     """Whether updates begin by themselves. Manual: they wait until a person approves them with an annotation; the status has the command. Every
-    change of images, settings or task needs a new approval. Reboots that the operating system asks for need none."""
+    change of images, settings, host scripts or task needs a new approval. Reboots that the operating system asks for need none."""
 
     removal_approval: RemovalApproval | None = None
     """Which edits of spec.hosts wait until a person approves them with an annotation; the status has the command. Large: those that shrink the
@@ -190,4 +190,4 @@ class Rollout(ApiModel):
     reboot: Reboot = Reboot.NEVER
     """Whether hosts are rebooted, one after another and drained. IfRequired: when the operating system asks for it, with the file
     /run/reboot-required (Debian, Ubuntu) or /run/reboot-needed (SUSE), or with the command needs-restarting (Red Hat and relatives). Never: only
-    people reboot hosts."""
+    people reboot hosts, and scripts that create the file /run/sealcluster-reboot."""

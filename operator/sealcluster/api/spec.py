@@ -9,6 +9,7 @@ from sealcluster.api.api_server import ApiServer, FileType
 from sealcluster.api.base import ApiModel, Rule
 from sealcluster.api.etcd import Etcd
 from sealcluster.api.health_checks import ALL_CHECKS, HealthChecks
+from sealcluster.api.host_scripts import HostScript
 from sealcluster.api.hosts import Host
 from sealcluster.api.images import ClusterImage, ConfigFile
 from sealcluster.api.kubeadm import KubeadmDocuments
@@ -104,6 +105,10 @@ class SealClusterSpec(ApiModel):
     install_packages: Flag | None = None
     """Whether to install the packages that preflight finds missing on a new host, with apt-get, dnf or zypper. Nothing is upgraded or removed, and the
     packages stay when the host is released. Default: no, but the command line asks on a terminal."""
+
+    host_scripts: Annotated[tuple[HostScript, ...], Field(max_length=32), *unique_by("name", "name")] | None = None
+    """Scripts that prepare hosts, run in this order. A new host runs them before Kubernetes is installed. A host that has joined is drained
+    for a script that is new or has changed, under the rules of spec.rollout. Removing a script undoes nothing."""
 
     env: Env = Field(default={})
     """Environment variables for image templates and scripts on every host. They override the images' variables. The env of a host overrides
@@ -210,8 +215,13 @@ class SealClusterSpec(ApiModel):
         reference = self.rollout.task.config_map_key_ref
         return [("ConfigMap", str(reference.name), str(reference.key))]
 
+    def script_places(self) -> list[tuple[str, str, str]]:
+        """Returns kind, name and key of each text of `host_scripts` and `rollout.task`."""
+        sources = (entry.script_from for entry in self.host_scripts or ())
+        return [*(source.place for source in sources if source is not None), *self.task_places()]
+
     def referenced_texts(self) -> tuple[tuple[str, str, str], ...]:
         """Returns kind, name and key of each text that the spec takes from a Secret or ConfigMap, without duplicates."""
         found = [config.data_from.place for config in self.configs if config.data_from is not None]
         found += [source.place for image in self.images if not image.is_removed for source in image.values_from or ()]
-        return tuple(dict.fromkeys([*found, *self.registry_places(), *self.api_server_places().values(), *self.task_places()]))
+        return tuple(dict.fromkeys([*found, *self.registry_places(), *self.api_server_places().values(), *self.script_places()]))

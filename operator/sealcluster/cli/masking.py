@@ -18,7 +18,7 @@ from sealcluster.core.redact import MASK, Redactor
 from sealcluster.engine.masking import secrets_in
 
 _FREE_TEXT = frozenset(
-    {"env", "data", "args", "extraArgs", "kubeletExtraArgs", "extraEnvs", "staticPodURL", "staticPodURLHeader", "values"}
+    {"env", "data", "script", "args", "extraArgs", "kubeletExtraArgs", "extraEnvs", "staticPodURL", "staticPodURLHeader", "values"}
 )
 _DERIVED = frozenset({"clean", "clean_env", "clusterfile"})
 """Fields of the records that repeat free text in another spelling, among ordinary values."""

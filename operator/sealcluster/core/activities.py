@@ -40,6 +40,8 @@ class Activity(Enum):
     """The host is drained for an update, and may reboot."""
     REPAIR = auto()
     """The host is sick, and is being rebooted or rebuilt, or its etcd member is being replaced."""
+    PREPARATION = auto()
+    """The host is new, and runs its host scripts. It may reboot, and get disks where the installation would write."""
 
 
 def cluster_activities(state: StateRecord, *, deleting: bool = False, has_lost_data: bool = False) -> frozenset[Activity]:
@@ -76,6 +78,8 @@ def host_activities(host: HostView) -> frozenset[Activity]:
         found.append(Activity.UPDATE)
     if host.treatment.running:
         found.append(Activity.REPAIR)
+    if host.preparing:
+        found.append(Activity.PREPARATION)
     return frozenset(found) if found else _IDLE
 
 

@@ -261,6 +261,8 @@ class HostFacts:
     """Those of ``firewalld`` and ``ufw`` that are on."""
     firewall_intact: bool = False
     """True if our rules in them are as we wrote them last."""
+    reboot_requested: bool = False
+    """True if a script of the user has asked for a reboot since the host booted."""
     reboot_required: bool = False
     """True if the operating system asks for a reboot. Only observed on request."""
     shutdown_blocked: bool = False

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from sealcluster.core.activities import Activity, host_activities
 from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.facts import HostFacts, JournalEntry
-from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
+from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, ROOTFS_PARTS_JOB
 from sealcluster.core.plan import Problem
 from sealcluster.core.reuse import cached_property, with_clocks
 from sealcluster.core.state import InventoryEntry, Outage, Step, Treatment
@@ -134,9 +134,28 @@ class HostView:
         return self.entry is not None and self.entry.foreign
 
     @property
+    def preparing(self) -> bool:
+        """True while its installation waits for its host scripts. Old records may say so of a host that has joined since."""
+        is_marked = self.entry is not None and self.entry.preparing
+        return is_marked and not self.leaving and not self.has_begun_to_join
+
+    @property
+    def has_begun_to_join(self) -> bool:
+        """True if kubeadm runs on the host, or has made it a member or part of one."""
+        if self.facts is None:
+            return False
+        kubeadm_runs = any(job.state == "running" and job.step in (INIT_JOB, JOIN_JOB) for job in self.facts.jobs.values())
+        return self._member or kubeadm_runs or bool(self.facts.kubelet_server) or "etcd.yaml" in self.facts.manifests
+
+    @property
+    def is_blank(self) -> bool:
+        """True while no cluster has installed anything that would fail preflight: before the claim, and during the first preparation."""
+        return not self.claimed or (self.preparing and self.last_run(ROOTFS_PARTS_JOB) is None)
+
+    @property
     def booting(self) -> bool:
-        """True while a host that is being updated or repaired does not answer because it probably reboots."""
-        expected = (self.entry is not None and self.entry.drained_for_update) or bool(self.treatment.boot_id)
+        """True while a host that is being prepared, updated or repaired does not answer because it probably reboots."""
+        expected = (self.entry is not None and self.entry.drained_for_update) or bool(self.treatment.boot_id) or self.preparing
         return expected and self.error is not None and not self.error.terminal and self.unreachable_for < BOOT_TIME
 
     @cached_property

@@ -27,6 +27,10 @@ ETCD_QUOTA_JOB = "etcd-quota"
 ETCD_PATCH_JOB = "etcd-patch"
 """The member of etcd took a later patch before an upgrade."""
 
+TASK_JOB = "os-task"
+HOST_SCRIPT_JOBS = "host-script:"
+"""The step of a host script is this and its name. In a list of steps, this stands for all of them."""
+
 MOVE_JOB = "move"
 HOST_PODS_JOB = "restart-host-pods"
 """The pods in the host's network were restarted."""
@@ -35,3 +39,8 @@ MEMBERSHIP_JOBS = frozenset({INIT_JOB, JOIN_JOB, SETTINGS_JOB})
 """The steps whose results `UNDO_JOIN_JOB` takes away."""
 NETWORK_CHANGING_JOBS = (INIT_JOB, JOIN_JOB, INIT_SCRIPT, SETTINGS_JOB, UPGRADE_JOB, MOVE_JOB, HOST_PODS_JOB)
 """After any of these, the host's part of the pod network has to prove itself again."""
+
+
+def kind_of_step(step: str) -> str:
+    """Return the word by which lists of steps name this one."""
+    return HOST_SCRIPT_JOBS if step.startswith(HOST_SCRIPT_JOBS) else step

@@ -67,6 +67,8 @@ class Installation:
     """``apt-get``, ``dnf`` or ``zypper``."""
     packages: tuple[str, ...]
     provides: Needs
+    cluster_id: str = ""
+    """The cluster that has claimed the host for its host scripts. Empty: the host must have no owner."""
 
 
 def declared(images: Iterable[ImageInfo], label: str) -> frozenset[str]:

@@ -350,6 +350,7 @@ class ObservedCluster:
         if self.state.init.host in self.hosts:
             return self.hosts[self.state.init.host]
         usable = [h for h in self.control_plane if h.facts is not None and not self.failing(h) and h.done(CLAIM_JOB)]
+        usable.sort(key=lambda h: h.preparing)
         return usable[0] if usable else None
 
     def node(self, host: HostView) -> NodeFacts | None:

@@ -27,6 +27,7 @@ class Input(Enum):
     API_SERVER_FILES = auto()
     REGISTRY_FILES = auto()
     TASK_SCRIPT = auto()
+    """The texts of the task and of all host scripts can be read."""
     ALL_IMAGES = auto()
     """No image is unknown that may put files on hosts, or rule out a version."""
     KUBEADM_CONFIG = auto()

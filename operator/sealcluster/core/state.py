@@ -46,6 +46,7 @@ _ONLY_IF_SET = frozenset(
         "mounts",
         "outages",
         "power_request",
+        "preparing",
         "proxy_settings",
         "rejoining",
         "removal_requested",
@@ -110,6 +111,8 @@ class InventoryEntry(Record):
     """The mounts that hold its data, as in `MountFacts.mounted`."""
     rejoining: bool = False
     """True while it leaves only to join again. A removal that a release before 0.3.0 began has neither this nor `removal_requested`."""
+    preparing: bool = False
+    """True from the claim of a host with host scripts until they have run and it has passed all of preflight."""
 
     @property
     def is_being_removed(self) -> bool:

@@ -195,9 +195,9 @@ class Executor:
         self._fenced_hosts.add(host)
 
     async def install(self, host: str, installation: Installation) -> None:
-        """Install packages on a host that is not claimed yet.
+        """Install packages on a new host.
 
-        Such a host has neither a journal nor a fencing number, and installing twice does no harm.
+        Such a host may have neither a journal nor a fencing number, and installing twice does no harm.
         """
         result = await self._observer.port(host).install(installation)
         if result.rc == 0:

@@ -35,8 +35,9 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
     spec = known.desired.spec
     host = HostView(name, known.host_spec(name), known.state.inventory.get(name))
     in_inventory = host.entry is not None
+    is_new = not in_inventory or host.preparing
     # Preflight facts tell whether a host is fit to join, and whether it is clean enough to leave.
-    needs_preflight = not in_inventory or host.leaving or known.desired.deleting
+    needs_preflight = is_new or host.leaving or known.desired.deleting
     has_balancer = in_inventory and not host.is_control_plane
     has_etcd = in_inventory and host.was_control_plane
     return FactsQuery(
@@ -57,9 +58,9 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
         ),
         balancers=balancer_targets(spec) if has_balancer else (),
         network=network,
-        ports=() if in_inventory else checked_ports(spec),
+        ports=checked_ports(spec) if is_new else (),
         preflight=needs_preflight,
-        needs=Needs() if in_inventory else _unusual_needs(known),
+        needs=_unusual_needs(known) if is_new else Needs(),
         ssh_address=host.spec is not None and host.spec.only_for_ssh,
         reboot=spec.rollout.reboot is Reboot.IF_REQUIRED,
         next_boot=known.state.is_treated(name) or _starts_no_sandbox(known, name),

@@ -88,6 +88,7 @@ class LearningReader:
             self._spec = spec
             self._mask.spare(_names(spec))
             environments = (spec.env, *(host.env for host in spec.hosts), *(image.env for image in spec.images))
+            environments += tuple(script.env or {} for script in spec.host_scripts or ())
             self._mask.learn(value for env in environments for value in secret_values(env))
         values = (source.place for image in spec.images for source in image.values_from or ())  # also of entries that are removed
         places = dict.fromkeys((*spec.referenced_texts(), *values, *_bmc_logins(spec)))
@@ -113,6 +114,7 @@ def _bmc_logins(spec: SealClusterSpec) -> list[Place]:
 def _names(spec: SealClusterSpec) -> Iterator[str]:
     """Yield the names in a spec that messages use."""
     yield str(spec.ssh.user)
+    yield from (str(script.name) for script in spec.host_scripts or ())
     for host in spec.hosts:
         yield from (str(host.name), str(host.address))
     for image in spec.images:

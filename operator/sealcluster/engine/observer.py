@@ -382,7 +382,7 @@ class Observer(Knowledge):
             observation.unreachable_since = now
         terminal = isinstance(error, TerminalError)
         entry = self.state.inventory.get(name)
-        may_reboot = (entry is not None and entry.drained_for_update) or self.state.is_treated(name)
+        may_reboot = (entry is not None and (entry.drained_for_update or entry.preparing)) or self.state.is_treated(name)
         is_switched_on = was_powered_on(self.state, name) and not terminal
         may_be_booting = is_switched_on or (may_reboot and not terminal and now - observation.unreachable_since < BOOT_TIME)
         pause = delay(error.reason, observation.failures, terminal=terminal, jitter=self.ports.random())

@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 
 from sealcluster.core.activities import Activity
 from sealcluster.core.errors import Fenced, SealError, StateConflict
+from sealcluster.core.journal_steps import kind_of_step
 from sealcluster.core.permits import Input, Permit
 from sealcluster.core.plan import Action, PhasePlan
 from sealcluster.core.ports import Progress
@@ -130,11 +131,11 @@ class Scheduler:
         parallel = self.planner.parallel_jobs
         background = self.planner.background_jobs
         running_jobs = {job.step for job in host.facts.jobs.values() if job.state == "running"}
-        other_jobs = running_jobs - {action.job} - background
+        other_jobs = set(map(kind_of_step, running_jobs - {action.job} - background))
         ours = [own for own in ours if own.job not in background]
         if action.parallel:
-            return bool(other_jobs & (parallel | exclusive)) or any(own.job in exclusive for own in ours)
-        if action.job in exclusive and ours:
+            return bool(other_jobs & (parallel | exclusive)) or any(kind_of_step(own.job) in exclusive for own in ours)
+        if kind_of_step(action.job) in exclusive and ours:
             return True
         if other_jobs - parallel:
             return True

@@ -118,9 +118,10 @@ class SshHost(Transfers):
         return output.rc
 
     async def install(self, installation: Installation) -> JobResult:
-        """Installs packages on a host that no cluster has claimed. It is no job, because jobs need the claim, and commands such as tar."""
+        """Installs packages on a new host. It is no job, because jobs need the claim, and commands such as tar."""
         values: dict[str, Value] = {
             "R": self._layout.prefix,
+            "cluster": installation.cluster_id,
             "manager": installation.manager,
             "packages": words(installation.packages),
             "commands": words(sorted(installation.provides.commands)),

@@ -142,6 +142,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         pod_nameservers=linux.pod_nameservers(lines("pod-resolv")) if "pod-resolv" in raw else None,
         firewalls=tuple(name for name in ("firewalld", "ufw") if name in raw),
         firewall_intact="firewall-intact" in raw,
+        reboot_requested=bool(lines("reboot-request")),
         reboot_required=bool(lines("reboot")),
         shutdown_blocked="shutdown-blocked" in raw,
         next_boot=parse_next_boot(lines) if "next-boot" in raw else None,

@@ -35,6 +35,7 @@ from sealcluster.phases.move_hosts import MoveHosts
 from sealcluster.phases.node_settings import NodeSettings
 from sealcluster.phases.power import PowerControl
 from sealcluster.phases.preflight import Preflight
+from sealcluster.phases.prepare_hosts import PrepareHosts
 from sealcluster.phases.prune_registry import PruneFormerImages
 from sealcluster.phases.pull_container_images import PullContainerImages
 from sealcluster.phases.pull_images import PullClusterImages
@@ -54,6 +55,7 @@ PHASES: tuple[Phase, ...] = (
     CertificateAuthorities(),
     ClaimHosts(),
     Firewall(),
+    PrepareHosts(),
     DistributeRootfs(),
     DistributeRegistry(),
     KeepImages(),

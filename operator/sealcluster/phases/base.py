@@ -37,7 +37,7 @@ class Executor(Protocol):
         """
 
     async def install(self, host: str, installation: Installation) -> None:
-        """Install packages on a host that is not claimed yet.
+        """Install packages on a new host.
 
         A failure raises a SealError with the package manager's last lines.
         """

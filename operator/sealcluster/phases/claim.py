@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB
@@ -20,7 +21,9 @@ from sealcluster.rules.preflight.checks import excluded, preflight
 
 CLAIM = ActionType("claim", "claim", Stops.NOTHING)
 # A host may get another address at any time, and leave the spec right afterwards. Only its record changes then.
-UPDATE = ActionType("update", "update its record", Stops.NOTHING, permit=UPKEEP.also_during(*WITHOUT_ETCD, *OUT_OF_SERVICE))
+UPDATE = ActionType(
+    "update", "update its record", Stops.NOTHING, permit=UPKEEP.also_during(*WITHOUT_ETCD, *OUT_OF_SERVICE, Activity.PREPARATION)
+)
 
 
 class ClaimHosts(Phase):
@@ -31,7 +34,7 @@ class ClaimHosts(Phase):
 
     name = "claim"
     title = "claiming hosts"
-    permit = HOST_WORK
+    permit = HOST_WORK.also_during(Activity.PREPARATION)
     cancel_on_deletion = False
 
     def plan(self, view: ClusterView) -> PhasePlan:
@@ -85,6 +88,8 @@ async def _claim(context: Context, view: ClusterView, host: HostView) -> None:
     entry = replace(new_entry(view, host), leaving=is_back, removal_requested=was_removed, rejoining=is_back and not was_removed)
     if view.state.inventory.get(host.name) != entry:
         await context.executor.update_state(lambda state: with_entry(view, state, entry))
+    if entry.preparing and host.entry is not None and not host.entry.preparing:
+        return  # a host on record was not searched for leftovers; with the mark, its next observation does that
     cluster_id = view.state.cluster_id
     job_digest = digest(cluster_id, host.name)
     if view.owns(host) and host.done(CLAIM_JOB, job_digest):

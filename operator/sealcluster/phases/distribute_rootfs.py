@@ -290,7 +290,7 @@ def _joins_exchange(view: ClusterView, host: HostView, registry: HostView) -> bo
     if host.name == registry.name or not _same_architecture(host, registry) or view.failing(host):
         return False
     has_tried = _ended(host, EXCHANGE_JOB, parts_digest(view, host), "done", "failed")
-    if not view.images_for(host) or has_tried:
+    if not view.images_for(host) or has_tried or host.preparing:
         return False
     return not parts_present(view, host)
 

@@ -24,7 +24,7 @@ class Firewall(Phase):
 
     name = FIREWALL
     title = "opening firewalls"
-    permit = UPKEEP.also_during(*WITHOUT_ETCD, Activity.REMOVAL, *OUT_OF_SERVICE)  # such a host still is a member
+    permit = UPKEEP.also_during(*WITHOUT_ETCD, Activity.REMOVAL, *OUT_OF_SERVICE, Activity.PREPARATION)  # such a host still is a member
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan new rules for each host whose firewall has outdated ones."""

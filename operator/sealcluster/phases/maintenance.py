@@ -30,7 +30,7 @@ class Maintenance(Phase):
 
     name = "maintenance"
     title = "putting hosts into maintenance"
-    permit = UPKEEP.also_during(Activity.DATA_LOSS, *OUT_OF_SERVICE)
+    permit = UPKEEP.also_during(Activity.DATA_LOSS, *OUT_OF_SERVICE, Activity.PREPARATION)
     installs = False
     host_state = HostState.MAINTENANCE
     changes_nodes = True

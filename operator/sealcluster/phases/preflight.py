@@ -4,6 +4,7 @@ A host that fails is left out; the others go on.
 """
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity
 from sealcluster.core.host_view import HostView
 from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
@@ -22,7 +23,7 @@ class Preflight(Phase):
 
     name = "preflight"
     title = "checking hosts"
-    permit = HOST_WORK
+    permit = HOST_WORK.also_during(Activity.PREPARATION)
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Report the failed checks as problems, and plan actions for the hosts that will pass without a person."""

@@ -1,7 +1,7 @@
-"""Update joined hosts to the spec's images, kubeadm settings and operating system task, and reboot those that need it.
+"""Update joined hosts to the spec's images, kubeadm settings, host scripts and task, and reboot those that need it.
 
 One host after another gets everything at once, control-plane hosts first. Until its turn comes, nothing on a host
-changes. For other images (another Kubernetes version, another root file system, a patch), for the task and for a
+changes. For other images (another Kubernetes version, another root file system, a patch), for a script and for a
 reboot the host is drained first, once. So it is for kubelet settings that leave less room for pods. For other settings
 only its kubelet and its static pods restart.
 
@@ -26,9 +26,11 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
 from sealcluster.core.journal_steps import (
     ETCD_PATCH_JOB,
+    HOST_SCRIPT_JOBS,
     INIT_SCRIPT,
     ROOTFS_FILES_JOB,
     SETTINGS_JOB,
+    TASK_JOB,
     UPDATE_JOB,
     UPGRADE_JOB,
 )
@@ -54,6 +56,7 @@ from sealcluster.rules.distribute_rootfs import PREPARE_JOB, rootfs_ready
 from sealcluster.rules.drift_repair import COPIES, edited_manifests
 from sealcluster.rules.etcd.quota import quota_too_low, raise_unfinished
 from sealcluster.rules.etcd.versions import missing_patches, needed_patch
+from sealcluster.rules.host_scripts import Script, due_host_scripts, due_scripts, host_scripts, job_of_script
 from sealcluster.rules.hosts_file import api_address, hosts_file_written
 from sealcluster.rules.kubeadm_inputs import has_trial, patches
 from sealcluster.rules.kubelet_settings import settings_error
@@ -73,7 +76,16 @@ from sealcluster.rules.rollout import flag_check
 from sealcluster.rules.rollout.approval import missing_restore, plan_digest
 from sealcluster.rules.rollout.estimate import estimate
 from sealcluster.rules.rollout.kube_proxy import RESTART_PROXY_JOB, is_restart_due, restart_job, with_proxy_change_begun
-from sealcluster.rules.rollout.operating_system import REBOOT_JOB, TASK_JOB, next_job, reason_for_os_work, reason_to_await_reboot
+from sealcluster.rules.rollout.operating_system import (
+    REBOOT_JOB,
+    describe_scripts,
+    is_to_reboot,
+    next_script,
+    reason_for_os_work,
+    reason_for_reboot,
+    reason_to_await_reboot,
+    reboot_job,
+)
 from sealcluster.rules.rollout.progress import (
     begins_with_drain,
     narrowing_settings,
@@ -104,6 +116,7 @@ PATCH_ETCD = ActionType("patch-etcd", "update etcd to {subject}", Stops.ETCD, pe
 RECONNECT = ActionType("reconnect", "detach kubelet and kube-proxy from a single API server", Stops.NOTHING)
 CONFIGURE = ActionType("configure", "change kubeadm settings", Stops.ETCD, permit=_WITH_KUBEADM)
 RUN = ActionType("run", "run the {subject} script", Stops.ETCD)
+HOST_SCRIPT = ActionType("host-script", "run the host script {subject}", Stops.ETCD)
 TASK = ActionType("task", "run the operating system's task", Stops.ETCD)
 REBOOT = ActionType("reboot", "reboot", Stops.ETCD)
 UNCORDON = ActionType("uncordon", "uncordon", Stops.NOTHING, permit=HOST_WORK)
@@ -113,10 +126,9 @@ BEGUN = "its update has begun"
 _FAILURES = {
     RECONNECT_JOB: Reason.HOST_CHANGE_FAILED,
     ETCD_PATCH_JOB: Reason.KUBEADM_UPGRADE_FAILED,
-    TASK_JOB: Reason.TASK_FAILED,
     REBOOT_JOB: Reason.REBOOT_FAILED,
 }
-"""The reason with which a job fails, by its journal step. The settings and the images' scripts have their own."""
+"""The reason with which a job fails, by its journal step. The settings and all scripts have their own."""
 
 
 class Rollout(Phase):
@@ -133,7 +145,7 @@ class Rollout(Phase):
     host_state = HostState.UPDATING
     stall_reason = Reason.NODES_NOT_READY
     changes_nodes = True
-    exclusive_jobs = frozenset({ETCD_PATCH_JOB, UPGRADE_JOB, SETTINGS_JOB, TASK_JOB, REBOOT_JOB})
+    exclusive_jobs = frozenset({ETCD_PATCH_JOB, UPGRADE_JOB, SETTINGS_JOB, HOST_SCRIPT_JOBS, TASK_JOB, REBOOT_JOB})
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the next step of each host whose update has begun, then the first step of each host that waits."""
@@ -357,6 +369,9 @@ class Rollout(Phase):
         gets_new_files = host.name in view.updates.updating
         if gets_new_files and not rootfs_ready(view, host):
             return None
+        script = next_script(view, host)
+        if script is not None and _precedes_update(host, script):
+            return self._user_script_action(host, script)
         if gets_new_files and needs_kubeadm(view, host):
             waiting_for = None if pulled(view, host) else waits.ITS_CONTAINER_IMAGES
             return Action(self.name, UPGRADE, host.name, why=BEGUN, waiting_for=waiting_for, job=UPGRADE_JOB)
@@ -364,15 +379,16 @@ class Rollout(Phase):
             return self._configure_action(view, host, BEGUN)
         if gets_new_files:
             return self._script_action(view, host)
-        job = next_job(view, host)
-        if job is None:
+        if script is not None:
+            return self._user_script_action(host, script)
+        if not is_to_reboot(view, host):
             return self._uncordon_action(view, host)
-        if job.step == TASK_JOB:
-            return Action(self.name, TASK, host.name, why=BEGUN, job=TASK_JOB)
         waiting_for = reason_not_to_update(view, host)
-        why = reason_for_os_work(view, host)
-        assert why is not None  # a job on the operating system is due
-        return Action(self.name, REBOOT, host.name, why=why, waiting_for=waiting_for, job=REBOOT_JOB)
+        return Action(self.name, REBOOT, host.name, why=reason_for_reboot(host), waiting_for=waiting_for, job=REBOOT_JOB)
+
+    def _user_script_action(self, host: HostView, script: Script) -> Action:
+        """Return the action that runs a host script or the task."""
+        return Action(self.name, TASK if script.is_task else HOST_SCRIPT, host.name, why=BEGUN, subject=script.name, job=script.step)
 
     def _configure_action(self, view: ClusterView, host: HostView, why: str, waiting_for: Wait | None = None) -> Action:
         """Return the action that applies the settings.
@@ -397,7 +413,7 @@ class Rollout(Phase):
 
     def _script_action(self, view: ClusterView, host: HostView) -> Action:
         """Return the action that runs the host's next script. A failed conversion is repeated only on request."""
-        script = _next_script(view, host)
+        script = _next_image_script(view, host)
         action = Action(self.name, RUN, host.name, why=BEGUN, subject=script, job=script)
         failure = view.failures.get(action.key)
         has_failed_for_good = failure is not None and failure.exit_code is not None and failure.problem.terminal
@@ -461,10 +477,12 @@ class Rollout(Phase):
             await self._uncordon(context, view, host)
         elif action.type is RUN:
             await self._run_script(context, view, host, action.subject)
+        elif action.type in (HOST_SCRIPT, TASK):
+            script = due_scripts(view, host)[0]
+            await context.executor.run(host.name, job_of_script(view, host, script), reason=script.failure)
         else:
             job = _job_of(view, host, action)
-            if job is not None:
-                await context.executor.run(host.name, job, reason=_FAILURES[job.step])
+            await context.executor.run(host.name, job, reason=_FAILURES[job.step])
 
     @staticmethod
     async def _run_script(context: Context, view: ClusterView, host: HostView, script: str) -> None:
@@ -503,6 +521,14 @@ def _ends_an_update(view: ClusterView, action: Action) -> bool:
     return action.type is not RECORD and action.host in view.hosts and update_begun(view, view.hosts[action.host])
 
 
+def _precedes_update(host: HostView, script: Script) -> bool:
+    """Return True if the script runs before kubeadm and the images' scripts, as on a new host. It may supply what they need.
+
+    The task comes last, and a foreign host is converted first, because the script is written for our containerd.
+    """
+    return not script.is_task and not host.foreign
+
+
 def _takes_pods_after_refusal(view: ClusterView, host: HostView) -> bool:
     """Return True if the host is drained only for settings that it has refused. A person may take long to correct them."""
     is_drained = cordoned(view, host) or (host.entry is not None and bool(host.entry.drained))
@@ -518,13 +544,13 @@ async def _record_working_network(context: Context, view: ClusterView) -> None:
         await context.executor.update_state(lambda state: replace(state, network_worked_before=rollout))
 
 
-def _job_of(view: ClusterView, host: HostView, action: Action) -> Job | None:
-    """Return the job of a reconnection, a patch of etcd, a task or a reboot, or None if it is no longer due."""
+def _job_of(view: ClusterView, host: HostView, action: Action) -> Job:
+    """Return the job of a reconnection, a patch of etcd or a reboot."""
     if action.type is RECONNECT:
         return Job(RECONNECT_JOB, digest(view.state.cluster_id), ReconnectClients(api_address(view, host)), timeout=120)
     if action.type is PATCH_ETCD:
         return Job(ETCD_PATCH_JOB, digest(action.subject), PatchEtcd(action.subject, host.name), timeout=900)
-    return next_job(view, host)
+    return reboot_job(host)
 
 
 def _reachable_hosts(view: ClusterView) -> list[HostView]:
@@ -542,9 +568,11 @@ def _unreachable_in_update(view: ClusterView) -> list[str]:
 def _reason_for_update(view: ClusterView, host: HostView) -> str:
     """Return a text for people that says why the host needs an update."""
     if host.name in view.updates.outdated:
-        if host.name not in view.updates.other_images:
-            return "its files are made from other settings than the spec's"
-        return describe_versions_ahead(view, host) or "it runs other images than the spec's"
+        why = "its files are made from other settings than the spec's"
+        if host.name in view.updates.other_images:
+            why = describe_versions_ahead(view, host) or "it runs other images than the spec's"
+        scripts = due_host_scripts(view, host)
+        return f"{why}; {describe_scripts(scripts)}" if scripts else why
     if begins_with_drain(view, host):
         fields = ", ".join(narrowing_settings(view, host))
         return reason_for_os_work(view, host) or f"its pods may not fit the kubelet's new settings: {fields}"
@@ -583,10 +611,13 @@ def _reason_not_to_uncordon(view: ClusterView, host: HostView) -> Wait | None:
         return None
     if version_numbers(node.version)[:2] != version_numbers(view.version)[:2]:
         return waits.for_health(f"its kubelet to report {view.version} instead of {node.version}", waits.OWN_HOST)
+    for script in host_scripts(view, host):
+        if host.unfinished(script.step) and not due_host_scripts(view, host):
+            return waits.for_person(f"a missing Secret or ConfigMap, because the host script {script.name} has to be repeated")
     return reason_to_await_reboot(view, host)
 
 
-def _next_script(view: ClusterView, host: HostView) -> str:
+def _next_image_script(view: ClusterView, host: HostView) -> str:
     """Return the next of the images' scripts that has not run since the new files were installed.
 
     The script `check` never runs here, because it is for hosts without Kubernetes.

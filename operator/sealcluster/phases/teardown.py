@@ -37,7 +37,7 @@ class Teardown(Phase):
 
     name = "teardown"
     title = "cleaning hosts"
-    permit = CLUSTER_WORK.also_during(Activity.DELETION, *WITHOUT_ETCD, Activity.REMOVAL, *OUT_OF_SERVICE)
+    permit = CLUSTER_WORK.also_during(Activity.DELETION, *WITHOUT_ETCD, Activity.REMOVAL, *OUT_OF_SERVICE, Activity.PREPARATION)
     cancel_on_deletion = False
     exclusive_jobs = frozenset({CLEAN_JOB})
 

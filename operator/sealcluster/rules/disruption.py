@@ -15,10 +15,12 @@ from sealcluster.core.journal_steps import (
     DEFRAGMENT_JOB,
     ETCD_PATCH_JOB,
     ETCD_QUOTA_JOB,
+    HOST_SCRIPT_JOBS,
     INIT_SCRIPT,
     JOIN_JOB,
     MOVE_JOB,
     SETTINGS_JOB,
+    TASK_JOB,
     UPGRADE_JOB,
 )
 from sealcluster.core.paths import ETCD_MANIFEST
@@ -33,7 +35,7 @@ from sealcluster.rules.certificates import API_SERVER_JOB, RESTART_CONTROLLERS_J
 from sealcluster.rules.gates import reason_to_await_gates
 from sealcluster.rules.host_removal import ETCD_JOB
 from sealcluster.rules.names import REPLACE_MEMBER, running_job
-from sealcluster.rules.rollout.operating_system import REBOOT_JOB, TASK_JOB, rebooting
+from sealcluster.rules.rollout.operating_system import REBOOT_JOB, rebooting
 
 _STOPPING_JOBS = (
     ETCD_PATCH_JOB,
@@ -42,6 +44,7 @@ _STOPPING_JOBS = (
     SETTINGS_JOB,
     INIT_CRI,
     INIT_SCRIPT,
+    HOST_SCRIPT_JOBS,
     TASK_JOB,
     REBOOT_JOB,
     RESTART_CONTROLLERS_JOB,

@@ -16,7 +16,7 @@ from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.etcd.after_restore import is_kubeadm_config_outdated
 from sealcluster.rules.missing_inputs import image_that_may_concern_hosts
-from sealcluster.rules.names import ETCD_RESTORE, MOVE_HOSTS, POWER, PULL_IMAGES, REPLACE_AUTHORITIES
+from sealcluster.rules.names import ETCD_RESTORE, MOVE_HOSTS, POWER, PREPARE_HOSTS, PULL_IMAGES, REPLACE_AUTHORITIES
 from sealcluster.rules.power.messages import how_to_end_maintenance
 
 _END_OF: Mapping[Activity, Callable[[str], Wait]] = {
@@ -33,6 +33,7 @@ _END_OF: Mapping[Activity, Callable[[str], Wait]] = {
     Activity.MOVE: lambda host: waits.for_step(f"{host} to move to its new address", MOVE_HOSTS, host),
     Activity.UPDATE: waits.update,
     Activity.REPAIR: lambda host: waits.for_health(f"the repair of {host} to end", host),
+    Activity.PREPARATION: lambda host: waits.for_step(f"the preparation of {host}", PREPARE_HOSTS, host),
 }
 """The wait for the end of each activity, from the name of the action's host."""
 

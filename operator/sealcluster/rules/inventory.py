@@ -7,12 +7,14 @@ from sealcluster.core.images import image_set
 from sealcluster.core.state import InventoryEntry, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.environment import host_env
+from sealcluster.rules.host_scripts import host_scripts
 
 
 def new_entry(view: ClusterView, host: HostView) -> InventoryEntry:
     """Return a new inventory entry for the machine that answers now."""
     assert host.facts is not None
-    identity = InventoryEntry(host.name, "", 0, (), host.facts.machine_id, host.host_key)
+    preparing = bool(host_scripts(view, host)) and not host.has_begun_to_join
+    identity = InventoryEntry(host.name, "", 0, (), host.facts.machine_id, host.host_key, preparing=preparing)
     return _by_spec(view, host, identity)
 
 

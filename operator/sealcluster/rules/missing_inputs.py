@@ -41,7 +41,7 @@ def _by_use(spec: SealClusterSpec, applications: set[str], place: Place, problem
     uses = {
         Input.API_SERVER_FILES: spec.api_server_places().values(),
         Input.REGISTRY_FILES: spec.registry_places(),
-        Input.TASK_SCRIPT: spec.task_places(),
+        Input.TASK_SCRIPT: spec.script_places(),
     }
     yield from (replace(problem, missing=use) for use, places in uses.items() if place in places)
 

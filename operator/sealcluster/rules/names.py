@@ -6,11 +6,12 @@ The journals on hosts hold the names of steps, so never change those.
 import hashlib
 
 from sealcluster.core.host_view import HostView
-from sealcluster.core.journal_steps import JOIN_JOB, RESET_JOB
+from sealcluster.core.journal_steps import JOIN_JOB, RESET_JOB, kind_of_step
 from sealcluster.core.ops import File
 from sealcluster.core.waits import for_health, for_person
 
 PULL_IMAGES = "pull-images"
+PREPARE_HOSTS = "prepare-hosts"
 KEEP_IMAGES = "keep-images"
 PULL_CONTAINER_IMAGES = "pull-container-images"
 JOIN_CONTROL_PLANE = "join-control-plane"
@@ -50,7 +51,7 @@ def running_job(host: HostView, *steps: str) -> str | None:
     for job in host.facts.jobs.values():
         if job.state != "running":
             continue
-        if not steps or job.step in steps:
+        if not steps or kind_of_step(job.step) in steps:
             return job.step
     return None
 

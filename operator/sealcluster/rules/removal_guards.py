@@ -140,7 +140,7 @@ def _registry_guard(view: ClusterView, leaving: HostView, clients: list[HostView
         if leaving.done(KEEP_JOB) and is_getting_copy(view, registry):
             return Guard(waits.for_time(f"{registry.name} to get its copy of the cluster images", registry.name), registry.name)
     for client in clients:
-        gets_entries = entries_known(view, client) and client.done(CLAIM_JOB)
+        gets_entries = entries_known(view, client) and client.done(CLAIM_JOB) and not client.preparing
         if gets_entries and not hosts_file_written(view, client):
             wait = waits.for_step(f"the registry's entry in /etc/hosts on {client.name}", "hosts-file", client.name)
             return Guard(wait, client.name)

@@ -121,6 +121,12 @@ SECTIONS: dict[str, st.SearchStrategy[Any]] = {
     "ssh": struct(port=PORTS, **SSH),
     "env": ENV,
     "configs": CONFIGS,
+    "hostScripts": st.lists(
+        struct(
+            {"name": some("a", "b", "A")}, script=some("x", "", 1), scriptFrom=SOURCES, hostSelector=some({"a": "b"}, {"a": 1}), env=ENV
+        ),
+        max_size=2,
+    ),
     "network": struct(
         podSubnet=SUBNETS, serviceSubnet=SUBNETS, dnsDomain=DOMAINS, proxyMode=some("Auto", "ipvs", "nftables", "iptables", "x")
     ),

@@ -48,6 +48,7 @@ OPERATIONS: dict[str, Operation] = {
     "proxy-setting": Operation(updates.change_proxy_setting, _WITH_IMAGES),
     "approval": Operation(updates.require_approval),
     "task": Operation(updates.run_task, _WITH_IMAGES),
+    "host-script": Operation(updates.change_host_scripts, _WITH_IMAGES),
     "dropped-gate": Operation(updates.upgrade_with_dropped_gate, _WITH_IMAGES, weight=0.3),
     "tuned-etcd": Operation(updates.tune_etcd, _WITH_IMAGES, weight=0.5),
     "mistuned-etcd": Operation(updates.mistune_etcd, _WITH_IMAGES, weight=0.5),

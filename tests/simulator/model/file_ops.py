@@ -46,6 +46,9 @@ async def claim(run: Execution, op: Claim) -> None:
     await run.spend(1.0)
     if op.hostname is not None:
         run.machine.hostname = op.hostname
+    if run.owner != op.cluster_id and not op.adopted:
+        other_kubelet = ["port 10250"] if 10250 in run.machine.hardware.busy_ports else []
+        run.machine.uses_at_claim = (*run.machine.leftovers(), *other_kubelet, *filter(None, [run.owner]))
     run.machine.owner = Owner(op.cluster_id, op.name)
     run.machine.adopted |= op.adopted
     if op.adopted and (kube := run.model.control_planes.of(run.machine)) is not None:
@@ -242,19 +245,22 @@ async def reboot(run: Execution, op: Reboot) -> None:
         run.model.spawn(_reboot_later(run, op.boot_id), f"reboot-{run.machine.name}")
 
 
-async def _reboot_later(run: Execution, boot_id: str) -> None:
+def has_pods_that_could_leave(run: Execution) -> bool:
+    """Return True if the machine has a Node that is not cordoned, while another one takes ordinary pods."""
     kube = run.model.control_planes.of(run.machine)
+    node = kube.nodes.get(run.machine.name) if kube else None
+    if kube is None or node is None or node.unschedulable:
+        return False
+    others = (other for other in kube.nodes.values() if other is not node and other.ready and not other.unschedulable)
+    return any(CONTROL_PLANE_TAINT not in other.taints for other in others)
+
+
+async def _reboot_later(run: Execution, boot_id: str) -> None:
     await asyncio.sleep(2.0)
     if run.machine.boot_id != boot_id or not run.machine.powered or run.machine.installing:
         return
-    others = [n for n in kube.nodes.values() if n.name != run.machine.name and n.ready and not n.unschedulable] if kube else []
     is_repair = run.job.step == "repair-reboot" and bool(run.machine.units.cures)
-    if (
-        kube
-        and not is_repair
-        and not kube.nodes[run.machine.name].unschedulable
-        and any(CONTROL_PLANE_TAINT not in n.taints for n in others)
-    ):
+    if not is_repair and has_pods_that_could_leave(run):
         run.model.violate(f"{run.machine.name}: rebooted under its pods")
     run.model.reboot(run.machine)
 

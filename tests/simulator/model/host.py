@@ -236,7 +236,7 @@ class ModelHost:
     async def install(self, installation: Installation) -> JobResult:
         """Install packages. Nothing comes of it if the machine goes down meanwhile."""
         machine = await self._connect("connect")
-        if machine.owner is not None:
+        if machine.owner is not None and machine.owner.cluster_id != installation.cluster_id:
             return JobResult(77, "the host belongs to a cluster by now")
         self.model.note(f"{machine.name}: install {' '.join(installation.packages)}")
         async with self._require_connection(machine, "installing packages"):

@@ -13,6 +13,7 @@ from simulator.model import (  # noqa: F401 - they fill MODELS
     file_ops,
     firewall_ops,
     foreign,
+    host_script_ops,
     image_content,
     kubeadm,
     kubeadm_settings,

@@ -36,6 +36,7 @@ ETCD_DATA = "/var/lib/etcd/member"
 STRAY = "stray:"
 """The beginning of that file if etcd has started without the cluster's data."""
 BEFORE_REJOIN = "/var/lib/sealcluster/before-rejoin"
+REBOOT_REQUEST = "/run/sealcluster-reboot"
 REBOOT_REQUIRED = "/run/reboot-required"
 WRITEBACK = 30.0
 """Seconds after which the kernel has written unflushed data to the disk."""
@@ -155,6 +156,10 @@ class Machine:
     """Units and settings that another tool has left, by path."""
     others_files: set[str] = field(default_factory=set)
     """Paths of the files that people have put there."""
+    uses_at_claim: tuple[str, ...] = ()
+    """What showed that somebody else used the machine when it was claimed as a new host."""
+    scripts: dict[str, str] = field(default_factory=dict)
+    """The text of each script of the user whose last run has succeeded, by journal step."""
     needs_containerd: str = ""
     """A package that depends on that of containerd."""
     init_fails: bool = False

@@ -13,6 +13,7 @@ import re
 import shlex
 from collections.abc import Awaitable, Callable, Mapping
 
+from sealcluster.core.facts import Disk
 from simulator.model import helm
 from simulator.model.execution import Execution, Failed
 
@@ -161,6 +162,10 @@ async def _apply(run: Execution, words: list[str], env: Mapping[str, str]) -> No
         kube.cni, kube.network_deleted = True, False
 
 
+async def _grow_disk(run: Execution, words: list[str], env: Mapping[str, str]) -> None:
+    run.machine.hardware.disks["/var/lib"] = Disk(200_000, 100_000)
+
+
 async def _fail(run: Execution, words: list[str], env: Mapping[str, str]) -> None:
     raise Failed(int(words[0]), " ".join(words[1:]) or "failed on purpose")
 
@@ -173,5 +178,6 @@ _PROGRAMS: Mapping[str, Program] = {
     "remove-containerd": _remove_containerd,
     "remove-kubelet": _remove_kubelet,
     "apply": _apply,
+    "grow-disk": _grow_disk,
     "fail": _fail,
 }

@@ -43,6 +43,7 @@ BUSY = {
     Activity.MOVE: lambda: with_host(entry={"moved_from": "10.9.9.9"}),
     Activity.UPDATE: lambda: with_host(entry={"drained": "a boot ID"}),
     Activity.REPAIR: lambda: with_host(treatment=Treatment(running="reboot")),
+    Activity.PREPARATION: lambda: with_host(entry={"preparing": True}, facts=None),
 }
 
 

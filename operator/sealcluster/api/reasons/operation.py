@@ -235,6 +235,12 @@ OPERATION: Mapping[Reason, Entry] = {
             ),
         ),
     ),
+    Reason.HOST_SCRIPT_FAILED: for_host(
+        C.WORKERS_READY,
+        TRANSIENT,
+        "A script in spec.hostScripts failed or ran out of time. A new host does not join. Any other stays drained, and no other one is updated.",
+        worded("Read the script's last lines {}, and repair the host or the script.{}", IN_LAST_FAILURE, RETRIES),
+    ),
     Reason.TASK_FAILED: for_host(
         C.WORKERS_READY,
         TRANSIENT,

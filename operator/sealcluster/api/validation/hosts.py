@@ -2,7 +2,7 @@
 
 import ipaddress
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.field_errors import FieldError
@@ -36,7 +36,7 @@ def host_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
         if host.is_control_plane and len(host.name) > MAX_NAME_IN_CERTIFICATE:  # workers: see rules/preflight/checks.py
             yield FieldError(f"{path}.name", f"must have at most {MAX_NAME_IN_CERTIFICATE} characters, because certificates contain it")
         yield from env_errors(host.env, f"{path}.env")
-        yield from _label_errors(host, path)
+        yield from _label_errors(host.labels, f"{path}.labels")
         yield from _taint_errors(host, path)
 
 
@@ -77,9 +77,22 @@ def is_qualified(name: str) -> bool:
     return _LABEL_VALUE.fullmatch(rest) is not None
 
 
-def _label_errors(host: Host, path: str) -> Iterator[FieldError]:
-    for key, value in host.labels.items():
-        field = f"{path}.labels[{key}]"
+def host_script_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
+    """Yields all validation errors of the host scripts."""
+    for index, entry in enumerate(spec.host_scripts or ()):
+        path = f"spec.hostScripts[{index}]"
+        yield from env_errors(entry.env or {}, f"{path}.env")
+        selector = entry.host_selector or {}
+        if entry.host_selector is not None and not selector:  # a label without a value is dropped, and every host would be selected
+            yield FieldError(f"{path}.hostSelector", "is empty: give each label a value, or remove the field to select all hosts")
+        for key in sorted(_MANAGED_LABELS.intersection(selector)):
+            yield FieldError(f"{path}.hostSelector[{key}]", "is a label of Nodes only: give the hosts a label of your own in spec.hosts")
+        yield from _label_errors({key: value for key, value in selector.items() if key not in _MANAGED_LABELS}, f"{path}.hostSelector")
+
+
+def _label_errors(labels: Mapping[str, str], path: str) -> Iterator[FieldError]:
+    for key, value in labels.items():
+        field = f"{path}[{key}]"
         if not is_qualified(key):
             yield FieldError(field, "is not a valid label key: want [prefix/]name of letters, digits, '-', '_' and '.'")
         elif key in _MANAGED_LABELS:

@@ -7,6 +7,7 @@ from dataclasses import field
 
 from sealcluster.core.authorisation import Loss
 from sealcluster.core.image_content import CNI_PLUGINS, DriftedFile
+from sealcluster.core.masking import logins_in_urls
 from sealcluster.core.ops.declaration import Op, operation, secret_values
 from sealcluster.core.ops.inputs import Certificate, Exports, File, Inputs, Program, Value, Words, checked_path, word, words
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
@@ -174,6 +175,25 @@ class RunCommands(Op):
     def inputs(self) -> Inputs:
         inputs = Inputs({"workdir": self.workdir, "parts": self.parts, "fresh": "yes" if self.fresh else ""}).put_files(self.files)
         return inputs.put_commands(self.commands, self.env)
+
+
+@operation(script="op_run_host_script", repeatable=False, secrets={"text": logins_in_urls, "env": secret_values}, unit="", destroys=None)
+class RunHostScript(Op):
+    """Run a host script or the task, unless the machine is another one than was claimed.
+
+    Not idempotent: the script may do anything. What it destroys is its author's request.
+    """
+
+    text: str = field(repr=False)
+    env: Mapping[str, str] = field(repr=False)
+    machine_id: str
+    """As on record."""
+    rootfs: str = ""
+    """If set, containerd's configuration is checked against this root file system afterwards, and containerd restarts."""
+
+    def inputs(self) -> Inputs:
+        inputs = Inputs({"machine_id": self.machine_id, "rootfs": self.rootfs})
+        return inputs.put("in/script", self.text + "\n").put("in/env", Exports(self.env))
 
 
 @operation(script="op_start_units", repeatable=True, secrets={}, unit=lambda op: op.units[-1] if op.units else "", destroys=None)

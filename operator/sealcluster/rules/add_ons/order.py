@@ -121,15 +121,16 @@ def _services_work(view: ClusterView, leader: HostView) -> bool:
 def _joining_hosts(view: ClusterView) -> list[HostView]:
     """Return the hosts that will join without help.
 
-    Failing hosts are left out, and so are unclaimed ones that preflight excludes until somebody repairs them.
+    Failing hosts are left out, and so are new ones that preflight excludes until somebody repairs them.
     """
     waiting = [host for host in view.desired if not view.joined(host) and not view.failing(host)]
-    if all(ours(view, host) for host in waiting):
+    passed = {host.name for host in waiting if ours(view, host) and not host.preparing}
+    if len(passed) == len(waiting):
         return waiting
     checks = preflight(view)
     blocked = {check.host for check in checks if check.blocks and check.scope != CLUSTER}
     excluded = blocked - being_prepared(view, checks)
-    return [host for host in waiting if ours(view, host) or host.name not in excluded]
+    return [host for host in waiting if host.name in passed or host.name not in excluded]
 
 
 def _awaited_hosts(view: ClusterView, joining: list[HostView]) -> list[HostView]:

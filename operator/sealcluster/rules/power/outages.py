@@ -36,7 +36,9 @@ from sealcluster.rules.power.requests import (
 )
 from sealcluster.rules.requests import requested
 
-POWER_CONTROL = permits.UPKEEP.also_during(*permits.WITHOUT_ETCD, Activity.DELETION, Activity.REMOVAL, *permits.OUT_OF_SERVICE)
+POWER_CONTROL = permits.UPKEEP.also_during(
+    *permits.WITHOUT_ETCD, Activity.DELETION, Activity.REMOVAL, *permits.OUT_OF_SERVICE, Activity.PREPARATION
+)
 """Restores and deletions need every host."""
 POWERING_ON = POWER_CONTROL.without(*permits.RECORDS)
 """That is the safe direction, and the host may be the only one that can confirm the records."""

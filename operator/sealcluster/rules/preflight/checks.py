@@ -5,7 +5,7 @@ the report. All checks run on every host, so that a person sees everything at on
 and add it to `_HOST_CHECKS`.
 
 Some checks run only on hosts that no cluster has claimed, because a cluster's own files, ports and disk usage would
-fail them. Their remedies would destroy a cluster whose records are lost.
+fail them. Their remedies would destroy a cluster whose records are lost. For hosts with scripts, see `deferred`.
 """
 
 import statistics
@@ -21,6 +21,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
 from sealcluster.rules.kubelet_settings import effective_setting
 from sealcluster.rules.preflight.commands import how_to_install, needed_commands
+from sealcluster.rules.preflight.deferred import check_other_runtime, with_deferrals
 from sealcluster.rules.preflight.disk import MIN_FREE_MIB, check_disks, kubelet_settings_of_image
 from sealcluster.rules.preflight.needs import LATER_NEEDS
 from sealcluster.rules.preflight.network import NETWORK_CHECKS
@@ -59,7 +60,7 @@ def checks_of(view: ClusterView, host: HostView) -> list[Check]:
     results: list[Check] = []
     for check in _HOST_CHECKS:
         results.extend(check(view, host, host.facts))
-    return results
+    return with_deferrals(view, host, results)
 
 
 def excluded(checks: Iterable[Check], hosts: Iterable[str]) -> frozenset[str]:
@@ -330,7 +331,7 @@ def _cgroup_v1_allowed(view: ClusterView, host: HostView) -> bool:
 
 
 def _check_resources(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Check the host's CPUs and memory and, until it is claimed, its free disk space."""
+    """Check the host's CPUs and memory and, until the installation begins, its free disk space."""
     cpus = MIN_CPUS[host.is_control_plane]
     memory = MIN_MEMORY_MIB[host.is_control_plane]
     yield Check(
@@ -351,7 +352,7 @@ def _check_resources(view: ClusterView, host: HostView, facts: HostFacts) -> Ite
         message=f"{facts.memory_mib} MiB of memory, {memory} needed",
         remedy="give the machine more memory",
     )
-    if not host.claimed:
+    if host.is_blank:
         yield from check_disks(view, host, facts)
 
 
@@ -381,6 +382,7 @@ _HOST_CHECKS: tuple[Callable[[ClusterView, HostView, HostFacts], Iterator[Check]
     check_cgroups,
     _check_resources,
     _check_leftovers,
+    check_other_runtime,
     *NETWORK_CHECKS,
     *LATER_NEEDS,
 )

@@ -28,11 +28,11 @@ CONTAINERD_DATA = "/var/lib/containerd/"
 
 
 def _check_kubeadm_tools(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Check that an unclaimed host has the commands that kubeadm asks for, unless an image brings them.
+    """Check that a new host has the commands that kubeadm asks for, unless an image brings them.
 
     It is only a warning while the version is unknown, as in `sealcluster preflight` before `apply`.
     """
-    if not facts.tools_missing or ours(view, host):
+    if not facts.tools_missing or (ours(view, host) and not host.preparing):
         return
     images = view.desired_images(host)
     if not images:
@@ -111,10 +111,10 @@ def _check_data_directories(view: ClusterView, host: HostView, facts: HostFacts)
 
     `kubeadm reset` empties those of etcd and the kubelet, also on workers. Images do the same with containerd's.
     """
-    if ours(view, host):
+    if ours(view, host) and not host.is_blank:  # a host script may have mounted a disk with data
         return
     for path in facts.occupied:
-        if path in facts.leftovers:  # the check of leftovers reports it
+        if path in facts.leftovers and not host.claimed:  # the check of leftovers reports it
             continue
         directory = path.rpartition("/")[0]
         yield Check(
@@ -189,7 +189,8 @@ def _check_dual_stack(view: ClusterView, host: HostView, facts: HostFacts) -> It
             message=message,
             remedy="give the host an IPv6 address that the other hosts reach, or name it in nodeIPv6",
         )
-    if host.entry is None and not facts.ipv6_default_route:  # routes are observed until the host is in the inventory
+    are_routes_observed = host.entry is None or host.preparing
+    if are_routes_observed and not facts.ipv6_default_route:
         yield Check(
             host.name,
             "route-ipv6",

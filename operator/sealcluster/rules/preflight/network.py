@@ -31,8 +31,8 @@ def checked_ports(spec: SealClusterSpec) -> tuple[int, ...]:
 
 
 def _check_free_ports(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Check that the ports that an unclaimed host will listen on are free."""
-    if host.claimed:
+    """Check that the ports that a new host will listen on are free."""
+    if not host.is_blank:
         return
     in_use = sorted(_ports_of_roles(view, host) & (facts.listening | facts.holders.keys()))
     named = ", ".join(f"{port} by {facts.holders[port]}" if port in facts.holders else str(port) for port in in_use)
@@ -68,8 +68,8 @@ def _check_node_address(view: ClusterView, host: HostView, facts: HostFacts) -> 
 
 
 def _check_subnets(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Check that the cluster's subnets overlap no route, address or DNS resolver of an unclaimed host."""
-    if host.claimed:
+    """Check that the cluster's subnets overlap no route, address or DNS resolver of a new host."""
+    if not host.is_blank:
         return
     routes = list(facts.routes)
     if _lacks_default_route(view, facts):  # such a host needs a route for exactly the Services
@@ -117,11 +117,11 @@ def _check_resolver(view: ClusterView, host: HostView, facts: HostFacts, field: 
 
 
 def _check_resolver_of_pods(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Check that CoreDNS can run on an unclaimed host. It ends if it has no name server to forward to, or if it would forward to itself."""
+    """Check that CoreDNS can run on a new host. It ends if it has no name server to forward to, or if it would forward to itself."""
     kubeadm = view.spec.kubeadm
     has_own_file = effective_setting(view, host, "resolvConf") is not None
     lacks_coredns = not {"addon", "addon/coredns"}.isdisjoint(map(str, kubeadm.init.get("skipPhases") or ()))
-    if host.claimed or facts.pod_nameservers is None or has_own_file or lacks_coredns:
+    if not host.is_blank or facts.pod_nameservers is None or has_own_file or lacks_coredns:
         return
     addresses = map(ipaddress.ip_address, facts.pod_nameservers)
     local = next((address for address in addresses if address.is_loopback or address.is_unspecified), None)

@@ -30,7 +30,7 @@ def installations(view: ClusterView, checks: Iterable[Check]) -> dict[str, Insta
     found = {}
     for name, failed in failed_by_host.items():
         facts = view.hosts[name].facts
-        if facts is None or facts.owner is not None:
+        if facts is None or not view.hosts[name].is_blank:
             continue
         installation = _installation_for(facts, failed)
         if installation is not None:
@@ -59,7 +59,7 @@ def _installation_for(facts: HostFacts, failed: dict[str, Check]) -> Installatio
         if package is None:
             return None
         packages.append(package)
-    return Installation(manager, tuple(packages), Needs(commands, modules))
+    return Installation(manager, tuple(packages), Needs(commands, modules), facts.owner.cluster_id if facts.owner else "")
 
 
 def _missing_names(failed: dict[str, Check], *check_ids: str) -> frozenset[str]:

@@ -30,7 +30,7 @@ def _check_fully_observed(view: ClusterView, host: HostView, facts: HostFacts) -
 
     Hosts are first observed before the images are known, because their architectures select the images.
     """
-    if host.entry is not None:
+    if host.entry is not None and not host.preparing:
         return
     not_asked = needs_of(view.desired_images(host)) - USUAL - facts.asked
     if not_asked:

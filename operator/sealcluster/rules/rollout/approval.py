@@ -18,8 +18,8 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.commands import offer, request_command
+from sealcluster.rules.host_scripts import scripts_to_approve, task_text
 from sealcluster.rules.kubernetes_versions import snapshot_from
-from sealcluster.rules.rollout.operating_system import task_text
 
 PLAN_DIGEST_LENGTH = 12
 """Characters of the digest that people copy."""
@@ -28,7 +28,7 @@ PLAN_DIGEST_LENGTH = 12
 def plan_digest(view: ClusterView) -> str:
     """Return the digest by which a rollout is approved.
 
-    It covers everything that updates bring: the images, their files, the settings and the operating system's task.
+    It covers everything that updates bring: the images, their files, the settings, the host scripts and the task.
     """
     parts = []
     for arch, revision in sorted(view.updates.revisions.items()):
@@ -39,6 +39,7 @@ def plan_digest(view: ClusterView) -> str:
         parts += [arch, Revision(images).digest]
     parts += [view.updates.control_plane_settings, task_text(view) or "", *_file_settings(view)]
     parts += sorted(f"{host.name}={host.kubelet_text}" for host in view.spec.hosts if host.kubelet_text)
+    parts += scripts_to_approve(view)
     return digest(*parts)[:PLAN_DIGEST_LENGTH]
 
 

@@ -1,18 +1,20 @@
-"""Decide what the rollout has to do on the operating system of a drained host.
+"""Decide what has to be done on the operating system of a host that has no pods.
 
-It runs the user's task (`spec.rollout.task`), then reboots the host if the system asks for that.
+It runs the user's scripts. A reboot that one of them asks for comes before the next one, which may need the new kernel or
+driver. A reboot that the system asks for comes last.
 """
 
-from sealcluster.api import Reboot, duration
+from sealcluster.api import Reboot
 from sealcluster.core import ops
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
-from sealcluster.core.ops import Job, RunCommands
+from sealcluster.core.journal_steps import HOST_SCRIPT_JOBS, TASK_JOB, kind_of_step
+from sealcluster.core.ops import Job
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
+from sealcluster.rules.host_scripts import Script, due_scripts
 
-TASK_JOB = "os-task"
 REBOOT_JOB = "reboot"
 SHUTDOWN_SECONDS = 300.0
 """The time within which a host goes down after the order to reboot. Otherwise the order was refused and is repeated."""
@@ -20,41 +22,59 @@ SHUTDOWN_SECONDS = 300.0
 
 def reason_for_os_work(view: ClusterView, host: HostView) -> str | None:
     """Return why the host has to be drained for its operating system, or None if it has not."""
-    if task_due(view, host):
-        return "the operating system's task has not run yet"
+    if due := due_scripts(view, host):
+        return describe_scripts(due)
     if _reboot_due(view, host) and not _shutdown_is_blocked(host):
-        return "its operating system asks for a reboot"
+        return reason_for_reboot(host)
     return None
 
 
-def next_job(view: ClusterView, host: HostView) -> Job | None:
-    """Return the next job on the operating system of a drained host.
+def describe_scripts(due: list[Script]) -> str:
+    """Return a sentence that names these scripts, which have not run."""
+    names = ["the operating system's task" if script.is_task else f"the host script {script.name}" for script in due]
+    return f"{' and '.join(names)} {'has' if len(names) == 1 else 'have'} not run yet"
 
-    Return None if none is due, and also if a reboot is blocked, is under way or did not help.
-    """
-    if task_due(view, host):
-        task = view.spec.rollout.task
-        text = task_text(view)
-        assert task is not None and text is not None  # only a task with a text is due
-        return Job(TASK_JOB, digest(text), RunCommands("/root", (text,)), duration(task.timeout).total_seconds())
-    if not _reboot_due(view, host) or _shutdown_is_blocked(host):
+
+def reason_for_reboot(host: HostView) -> str:
+    """Return who asks for the reboot that is due."""
+    return "a script asks for a reboot" if is_reboot_requested(host) else "its operating system asks for a reboot"
+
+
+def next_script(view: ClusterView, host: HostView) -> Script | None:
+    """Return the script that a drained host runs now. None if none is due, or if a reboot comes first."""
+    if is_reboot_requested(host) or rebooting(view, host):
         return None
-    if rebooting(view, host) or _has_rebooted(host):
-        return None
+    return next(iter(due_scripts(view, host)), None)
+
+
+def is_to_reboot(view: ClusterView, host: HostView) -> bool:
+    """Return True if a drained host needs a reboot, unless that is blocked, is under way or did not help."""
+    if not _reboot_due(view, host) or reason_to_await_shutdown(view, host):
+        return False
+    return not _has_rebooted(host)
+
+
+def reboot_job(host: HostView) -> Job:
+    """Return the job that ends the host's current boot."""
     assert host.facts is not None
     return Job(REBOOT_JOB, _reboot_digest(host), ops.Reboot(host.facts.boot_id), timeout=60)
 
 
-def reason_to_await_reboot(view: ClusterView, host: HostView) -> Wait | None:
-    """Return what is missing until the host is back from its reboot, or None if it is back or needs no reboot."""
+def reason_to_await_shutdown(view: ClusterView, host: HostView) -> Wait | None:
+    """Return the wait for a reboot that is under way or blocked, or None."""
     if rebooting(view, host):
         return waits.for_time("it to reboot")
+    if _reboot_due(view, host) and _shutdown_is_blocked(host):
+        return waits.for_person("a process that blocks its reboot, such as a package manager (systemd-inhibit --list)", waits.OWN_HOST)
+    return None
+
+
+def reason_to_await_reboot(view: ClusterView, host: HostView) -> Wait | None:
+    """Return what is missing until the host is back from its reboot, or None if it is back or needs no reboot."""
+    if wait := reason_to_await_shutdown(view, host):
+        return wait
     if _reboot_due(view, host):
-        if _shutdown_is_blocked(host):
-            text = "a process that blocks its reboot, such as a package manager (systemd-inhibit --list)"
-        else:
-            text = "its operating system to stop asking for a reboot, because it has rebooted already"
-        return waits.for_person(text, waits.OWN_HOST)
+        return waits.for_person("its operating system to stop asking for a reboot, because it has rebooted already", waits.OWN_HOST)
     node = view.node(host)
     if host.facts is None or node is None:
         return None
@@ -64,20 +84,24 @@ def reason_to_await_reboot(view: ClusterView, host: HostView) -> Wait | None:
     return None
 
 
-def task_text(view: ClusterView) -> str | None:
-    """Return the script of the task, or None if there is no task or its ConfigMap was not read yet."""
-    places = view.spec.task_places()
-    return view.config_texts.get(places[0]) if places else None
+def is_reboot_requested(host: HostView) -> bool:
+    """Return True if a script has asked for a reboot and has succeeded. Each run of a script gets at most one."""
+    if host.facts is None or not host.facts.reboot_requested:
+        return False
+    return host.done(_last_script(host)) and not _has_rebooted_since_scripts(host)
 
 
-def task_due(view: ClusterView, host: HostView) -> bool:
-    """Return True if there is a task and it has not run on the host yet."""
-    text = task_text(view)
-    return text is not None and not host.done(TASK_JOB, digest(text))
+def _last_script(host: HostView) -> str:
+    """Return the journal step of the script that ran last on the host; empty if none did."""
+    assert host.facts is not None
+    steps = [step for step in host.facts.journal if kind_of_step(step) in (HOST_SCRIPT_JOBS, TASK_JOB)]
+    return steps[-1] if steps else ""
 
 
 def _reboot_due(view: ClusterView, host: HostView) -> bool:
-    """Return True if the spec allows reboots and the host's operating system asks for one."""
+    """Return True if a script asks for a reboot, or if the host's operating system does and the spec allows that."""
+    if is_reboot_requested(host):
+        return True
     if view.spec.rollout.reboot is not Reboot.IF_REQUIRED:
         return False
     return host.facts is not None and host.facts.reboot_required
@@ -101,13 +125,17 @@ def rebooting(view: ClusterView, host: HostView) -> bool:
 
 
 def _has_rebooted(host: HostView) -> bool:
-    """Return True if we have rebooted the host since it was drained and its task ran.
+    """Return True if we have rebooted the host since it was drained and its scripts ran.
 
     If it still asks for a reboot, another one would not help.
     """
     if host.facts is None or host.entry is None:
         return False
     was_drained_in_this_boot = host.entry.drained == host.facts.boot_id
-    if was_drained_in_this_boot or not host.facts.after(REBOOT_JOB, TASK_JOB):
-        return False
-    return host.facts.journal[REBOOT_JOB].digest != _reboot_digest(host)
+    return not was_drained_in_this_boot and _has_rebooted_since_scripts(host)
+
+
+def _has_rebooted_since_scripts(host: HostView) -> bool:
+    """Return True if we have ordered a reboot after the last script, and the host has booted since."""
+    assert host.facts is not None
+    return host.facts.after(REBOOT_JOB, _last_script(host)) and host.facts.journal[REBOOT_JOB].digest != _reboot_digest(host)

@@ -10,12 +10,13 @@ from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB, ROOTFS
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import cordoned
 from sealcluster.rules.etcd.quota import quota_too_low
+from sealcluster.rules.host_scripts import due_scripts
 from sealcluster.rules.kubelet_settings import fields_that_need_a_drain
 from sealcluster.rules.kubernetes_versions import next_intermediate
 from sealcluster.rules.names import never_ended, running_job
 from sealcluster.rules.power.outages import is_drained_for_outage
 from sealcluster.rules.rollout.approval import missing_approval
-from sealcluster.rules.rollout.operating_system import reason_for_os_work, task_due
+from sealcluster.rules.rollout.operating_system import reason_for_os_work
 from sealcluster.rules.rollout.refusals import has_refused, has_tried_settings
 
 _PHASE = "rollout"
@@ -101,8 +102,8 @@ def settings_stored(view: ClusterView, host: HostView) -> bool:
 
 
 def spec_changed(view: ClusterView, host: HostView) -> bool:
-    """Return True if the spec asks for other images, other settings or another task than the host has."""
-    return host.name in view.updates.outdated or needs_settings(view, host) or task_due(view, host)
+    """Return True if the spec asks for other images, other settings or other scripts than the host has."""
+    return host.name in view.updates.outdated or needs_settings(view, host) or bool(due_scripts(view, host))
 
 
 def earlier_update_failed(view: ClusterView, host: HostView) -> bool:

@@ -63,6 +63,16 @@ async def run_task(admin: Administrator) -> None:
     admin.apply()
 
 
+async def change_host_scripts(admin: Administrator) -> None:
+    """Give all hosts a new script, also those that come later, and one host a second one. Either may ask for a reboot."""
+    value = admin.new_value()
+    chosen = admin.rng.choice(admin.hosts)
+    chosen["labels"] = {**chosen.get("labels", {}), "gpu": "yes"}
+    first, second = (f"echo {value}; {admin.rng.choice(('true', 'touch /run/sealcluster-reboot'))}" for _ in range(2))
+    admin.spec["hostScripts"] = [{"name": "all", "script": first}, {"name": "gpu", "hostSelector": {"gpu": "yes"}, "script": second}]
+    admin.apply()
+
+
 async def upgrade_with_dropped_gate(admin: Administrator) -> None:
     """Set a feature gate, then ask for the version that drops it. The same edit may remove the gate, which does not help."""
     admin.set_kubeadm(kubeProxy={"featureGates": {DROPPED_GATES[0]: True}})

@@ -102,7 +102,7 @@ write_hosts "$hosts_names" "$S/hosts.claimed" || report_leftover /etc/hosts
 
 unmount_below "$R/run/calico"
 unmount_below "$R/run/cilium"
-for path in $cluster_directories run/image-cri-shim.sock run/sealcluster-tests; do
+for path in $cluster_directories run/image-cri-shim.sock run/sealcluster-tests run/sealcluster-reboot; do
 	remove_tree "$R/$path"
 done
 restore_foreign_files

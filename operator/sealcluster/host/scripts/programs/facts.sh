@@ -289,8 +289,11 @@ if [ -n "$WANT_REBOOT" ]; then
 		# Its exit code is 1 too if it fails.
 		LC_ALL=C timeout 10 needs-restarting -r 2>/dev/null | grep -m 1 '^Reboot is required'
 	fi
-	if shutdown_blocked; then section shutdown-blocked; fi
 fi
+section reboot-request
+[ -e "$R/run/sealcluster-reboot" ] && reboot_request=yes || reboot_request=''
+printf '%s\n' "$reboot_request"
+if [ -n "$WANT_REBOOT$reboot_request" ] && shutdown_blocked; then section shutdown-blocked; fi
 
 [ -z "$WANT_NEXT_BOOT" ] || describe_next_boot 2>/dev/null
 

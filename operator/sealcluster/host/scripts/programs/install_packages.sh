@@ -1,6 +1,6 @@
 # Installs packages from the host's own repositories. A dry run comes first: nothing that is installed may change its version, or go.
 # Exit codes: 65 trying again will not help, 77 the host belongs to a cluster.
-# Inputs: R manager packages commands modules
+# Inputs: R cluster manager packages commands modules
 export LC_ALL=C DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
 umask 022
 
@@ -77,7 +77,9 @@ with_zypper() {
 	run_zypper --no-refresh install --no-recommends $packages
 }
 
-[ ! -e "$R/var/lib/sealcluster/owner" ] || fail "the host belongs to a cluster by now" 77
+# The cluster is named if it has claimed the host for its host scripts.
+owner=$R/var/lib/sealcluster/owner
+[ ! -e "$owner" ] || grep -q "^$cluster " "$owner" || fail "the host belongs to a cluster by now" 77
 command -v "$manager" >/dev/null 2>&1 || fail "the host has no $manager" 65
 case $manager in
 apt-get) (with_apt) ;;

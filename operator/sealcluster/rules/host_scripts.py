@@ -1,0 +1,122 @@
+"""The user's scripts for the operating system: which of them a host needs, and their jobs. Pure.
+
+`spec.hostScripts` and `spec.rollout.task` are run and journalled alike. The task is the last script of every host,
+and the only one that waits until the host has joined.
+"""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from itertools import takewhile
+
+from sealcluster.api import HostScript, duration
+from sealcluster.api.conditions import Reason
+from sealcluster.core import paths
+from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import HOST_SCRIPT_JOBS, INIT_SCRIPT, TASK_JOB
+from sealcluster.core.ops import Job, RunHostScript
+from sealcluster.core.reuse import reusable
+from sealcluster.core.view import ClusterView
+from sealcluster.readers import user_text
+
+
+@dataclass(frozen=True, slots=True)
+class Script:
+    """A host script or the task, with its text."""
+
+    name: str
+    """Empty for the task."""
+    text: str | None = field(repr=False)
+    """None while its Secret or ConfigMap cannot be read."""
+    digest: str
+    timeout: str
+    env: Mapping[str, str] = field(default_factory=dict, repr=False)
+
+    @property
+    def is_task(self) -> bool:
+        """True for `spec.rollout.task`."""
+        return not self.name
+
+    @property
+    def step(self) -> str:
+        """Its step in a host's journal."""
+        return TASK_JOB if self.is_task else f"{HOST_SCRIPT_JOBS}{self.name}"
+
+    @property
+    def failure(self) -> Reason:
+        """The reason with which it fails."""
+        return Reason.TASK_FAILED if self.is_task else Reason.HOST_SCRIPT_FAILED
+
+    def has_run_on(self, host: HostView) -> bool:
+        """Return True if the host's last run of this script had this text and has succeeded."""
+        return self.text is not None and host.done(self.step, self.digest)
+
+
+def host_scripts(view: ClusterView, host: HostView) -> list[Script]:
+    """Return the entries of `spec.hostScripts` that select this host, in their order."""
+    if not view.spec.host_scripts or host.spec is None:
+        return []
+    return [script for entry, script in _entries(view) if entry.selects(host.spec)]
+
+
+def due_host_scripts(view: ClusterView, host: HostView) -> list[Script]:
+    """Return the host scripts that have to run and can. None overtakes one whose text is missing, because it may build on that."""
+    readable = takewhile(lambda script: script.text is not None, host_scripts(view, host))
+    return [script for script in readable if not script.has_run_on(host)]
+
+
+def due_scripts(view: ClusterView, host: HostView) -> list[Script]:
+    """Return what has to run on the host: its host scripts and, once it has joined, the task."""
+    due = due_host_scripts(view, host)
+    task, text = view.spec.rollout.task, task_text(view)
+    if task is None or text is None or not view.joined(host):
+        return due
+    script = Script("", text, digest(text), task.timeout)
+    return due if script.has_run_on(host) else [*due, script]
+
+
+def task_text(view: ClusterView) -> str | None:
+    """Return the script of the task, or None if there is no task or its ConfigMap was not read yet."""
+    places = view.spec.task_places()
+    return view.config_texts.get(places[0]) if places else None
+
+
+def job_of_script(view: ClusterView, host: HostView, script: Script) -> Job:
+    """Return the job that runs a script which is due."""
+    assert script.text is not None and host.entry is not None
+    has_runtime = view.joined(host) or host.done(INIT_SCRIPT)
+    rootfs = paths.rootfs(view.name) if has_runtime and not script.is_task else ""
+    op = RunHostScript(script.text, script.env, host.entry.machine_id, rootfs)
+    return Job(script.step, script.digest, op, duration(script.timeout).total_seconds())
+
+
+def scripts_to_approve(view: ClusterView) -> Iterator[str]:
+    """Yield what an approval of the host scripts covers. That includes the selected hosts, because a new label causes a drain."""
+    for entry, script in _entries(view):
+        yield from (script.step, script.digest)
+        if entry.host_selector:
+            yield ",".join(sorted(host.name for host in view.spec.hosts if entry.selects(host)))
+
+
+def unused_scripts(view: ClusterView) -> Iterator[str]:
+    """Yield a warning for each host script that selects no host."""
+    for entry in view.spec.host_scripts or ():
+        if not any(map(entry.selects, view.spec.hosts)):
+            labels = ",".join(f"{key}={value}" for key, value in (entry.host_selector or {}).items())
+            yield f"the host script {entry.name} runs nowhere, because no entry of spec.hosts has the labels {labels}"
+
+
+@reusable
+def _entries(view: ClusterView) -> tuple[tuple[HostScript, Script], ...]:
+    """Return each entry of `spec.hostScripts` with its script. All hosts share the digests."""
+    return tuple((entry, _script_of(view, entry)) for entry in view.spec.host_scripts or ())
+
+
+def _script_of(view: ClusterView, entry: HostScript) -> Script:
+    text = entry.script if entry.script_from is None else view.config_texts.get(entry.script_from.place)
+    if text is None:
+        return Script(entry.name, None, "", entry.timeout)
+    text = user_text.plain(text)  # with Windows line breaks, bash would refuse `set -e` and run the rest
+    env = entry.env or {}
+    variables = (f"{name}={value}" for name, value in sorted(env.items()))
+    return Script(entry.name, text, digest(text.rstrip("\n"), *variables), entry.timeout, env)

@@ -1,0 +1,60 @@
+"""Preflight for a host with host scripts. It must be proved free before they run, and fit only afterwards."""
+
+from collections.abc import Iterator
+
+from sealcluster.api.conditions import Reason
+from sealcluster.core.facts import HostFacts
+from sealcluster.core.host_view import HostView
+from sealcluster.core.view import ClusterView
+from sealcluster.rules.host_scripts import host_scripts
+from sealcluster.rules.preflight.commands import OURS
+from sealcluster.rules.preflight.report_line import WARNING, Check
+from sealcluster.rules.rollout.operating_system import is_reboot_requested
+
+_SUPPLIED_BY_SCRIPTS = frozenset(
+    {
+        *("disk", "disk-kubelet", "disk-containerd", "noexec", "noexec-data"),
+        *("kernel", "kernel-modules", "kernel-modules-forbidden", "namespaces", "cgroup", "cgroup-controllers"),
+        *("ipvs-kube-proxy", "ipvs-lvscare", "pod-resolver", "service-route", "route-ipv6"),
+        *("tools", "kubeadm-tools"),
+    }
+)
+"""The IDs of the checks that say nothing about whose the machine is. Every other one prevents the claim, and so does a new one."""
+
+
+def with_deferrals(view: ClusterView, host: HostView, checks: list[Check]) -> list[Check]:
+    """Return the checks, with a warning in place of each failure that a script which has yet to run may fix."""
+    if not _awaits_scripts(view, host):
+        return checks
+    return [_deferred(check) if check.blocks and _may_be_supplied(check) else check for check in checks]
+
+
+def check_other_runtime(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that no containerd runs on an unclaimed host with scripts. The image's own check for that comes only after them."""
+    if not host.claimed and facts.units.get("containerd") == "active" and host_scripts(view, host):
+        yield Check(
+            host.name,
+            "runtime",
+            ok=False,
+            reason=Reason.LEFTOVERS_FOUND,
+            value="containerd",
+            message="another containerd runs on the host, so it may be in use, and no host script runs there",
+            remedy="remove its package (containerd or containerd.io), or choose another machine",
+        )
+
+
+def _awaits_scripts(view: ClusterView, host: HostView) -> bool:
+    """Return True for a new host until its scripts have run, and it has had the reboot that they asked for."""
+    scripts = host_scripts(view, host)
+    if not scripts or view.joined(host):
+        return False
+    return is_reboot_requested(host) or not all(script.has_run_on(host) for script in scripts)
+
+
+def _may_be_supplied(check: Check) -> bool:
+    is_needed_for_jobs = check.id == "tools" and not OURS.isdisjoint(check.value.split())
+    return check.id in _SUPPLIED_BY_SCRIPTS and not is_needed_for_jobs
+
+
+def _deferred(check: Check) -> Check:
+    return check._replace(level=WARNING, message=f"{check.message}; this is checked again after the host scripts")

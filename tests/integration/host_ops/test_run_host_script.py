@@ -1,0 +1,70 @@
+"""A script of the user runs only on the claimed machine, and containerd restarts only with a fit configuration."""
+
+import subprocess
+
+import pytest
+
+from sealcluster.core.ops import RunHostScript
+from sealcluster.core.ports import FactsQuery
+from sshkit.machine import OURS, job
+from sshkit.ops import ROOT, do, done
+
+CHECK = '[ ! -e "$3/conf.d/bad.toml" ] || { echo "12:00:00 check-containerd.sh: bad.toml: with this file, CRI is off"; exit 1; }'
+
+
+def script(m1, text, rootfs="", **env):
+    return RunHostScript(text, {"TOP": str(m1.box.root), **env}, m1.file("/etc/machine-id").read_text().strip(), rootfs)
+
+
+@pytest.fixture
+def restarts(m1):
+    """Installs the files of a containerd, and returns the file that its restart creates."""
+    paths = ("/etc/systemd/system/containerd.service", "/etc/containerd/config.toml", "/etc/containerd/conf.d/fine.toml")
+    files = dict.fromkeys((*paths, "/var/lib/sealcluster/image/config.written", "/usr/bin/containerd", "/run/any"), "#\n")
+    for path, text in {**files, f"{ROOT}/scripts/check-containerd.sh": CHECK}.items():
+        m1.file(path).parent.mkdir(parents=True, exist_ok=True)
+        m1.file(path).write_text(text)
+        m1.file(path).chmod(0o755)
+    others = (m1.box.bin / "systemctl").read_text().partition("\n")[2]
+    m1.box.tool("systemctl", f"#!/bin/sh\ncase $* in restart*containerd*) exec touch {m1.file('/restarted')} ;; esac\n{others}")
+    return m1.file("/restarted")
+
+
+async def test_the_facts_show_a_script_and_its_request_for_a_reboot(m1, restarts):
+    assert not (await m1.port_.facts(FactsQuery())).reboot_requested
+    step = f"host-script:{'n' * 63}"
+    await m1.port_.run(job(script(m1, 'touch "$TOP/run/sealcluster-reboot"', ROOT), step), 1, OURS)
+    facts = await m1.port_.facts(FactsQuery())
+    assert facts.done(step) and facts.reboot_requested and not restarts.exists()
+
+
+async def test_a_failure_has_the_exit_code_and_the_output_without_secrets(m1, restarts):
+    result = await do(m1, script(m1, 'echo "$WORDS $API_TOKEN"; exit 3', ROOT, WORDS="it's $(late)", API_TOKEN="c4nary-value"))
+    assert (result.rc, result.output, restarts.exists()) == (3, "", False)
+    assert "it's $(late)" in result.log and "c4nary" not in result.log
+
+
+async def test_another_machine_runs_nothing(m1):
+    result = await do(m1, RunHostScript(f"touch {m1.file('/ran')}", {}, "f" * 32))
+    assert result.rc == 77 and not m1.file("/ran").exists()
+
+
+async def test_containerd_restarts_only_once_its_configuration_is_fit(m1, restarts):
+    result = await do(m1, script(m1, 'touch "$TOP/etc/containerd/conf.d/bad.toml"', ROOT))
+    assert result.rc == 1 and "bad.toml: with this file" in result.log
+    await done(m1, script(m1, ": the task leaves containerd alone"))
+    assert not restarts.exists()
+    await done(m1, script(m1, 'rm "$TOP/etc/containerd/conf.d/bad.toml"', ROOT))
+    assert restarts.exists()
+
+
+@pytest.fixture(params=["/var", "/var/lib", "/var/lib/sealcluster"])
+def point(needs_privileged, m1, request):
+    yield request.param
+    subprocess.run(["umount", "-l", m1.file(request.param)], stderr=subprocess.DEVNULL, check=False)
+
+
+async def test_a_mount_that_hides_the_journal_is_undone_and_named(m1, point):
+    result = await do(m1, script(m1, f'sleep 1; mount -t tmpfs none "${{TOP:?}}{point}"'))
+    assert result.rc == 1 and f"mount at {point} hid" in result.log
+    assert m1.box.journal()[-1][2] == "failed"

@@ -1,0 +1,34 @@
+"""The user's scripts, and their judge: none runs on a machine that is not claimed, was not free at its claim, or has its pods."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from sealcluster.core.ops import RunHostScript
+from simulator.model.execution import Execution, Failed, simulates
+from simulator.model.file_ops import has_pods_that_could_leave
+from simulator.model.shell import bash
+
+
+@simulates(RunHostScript, seconds=(1.0, 15.0))
+async def run_host_script(run: Execution, op: RunHostScript) -> None:
+    """Run the script, unless the machine has another ID."""
+    machine = run.machine
+    if machine.machine_id != op.machine_id:
+        raise Failed(77, f"the script has not run: this machine has the ID {machine.machine_id}")
+    for objection in _objections(run):
+        run.model.violate(f"{machine.name}: {run.job.step} runs although {objection}")
+    machine.scripts.pop(run.job.step, None)
+    await run.spend(0.9)
+    await bash(run, "/root", op.text, op.env)
+    machine.scripts[run.job.step] = op.text
+
+
+def _objections(run: Execution) -> Iterator[str]:
+    machine = run.machine
+    if machine.owner is None:
+        yield "the machine is not claimed"
+    if machine.uses_at_claim:
+        yield f"the machine was not free: {', '.join(machine.uses_at_claim)}"
+    if has_pods_that_could_leave(run):
+        yield "the machine is not drained"
