@@ -817,6 +817,114 @@ spec:
                 description: 'Whether to install the packages that preflight finds missing on a new host, with apt-get, dnf
                   or zypper. Nothing is upgraded or removed, and the packages stay when the host is released. Default: no,
                   but the command line asks on a terminal.'
+              hostScripts:
+                items:
+                  description: Script that prepares hosts, such as with a data disk, a driver or a proxy. It runs with bash,
+                    as root, and must be safe to repeat.
+                  properties:
+                    name:
+                      description: Name of the script. Under a new name, it runs again.
+                      maxLength: 63
+                      type: string
+                      x-kubernetes-validations:
+                      - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")
+                        message: must consist of lower-case letters, digits and '-', and begin and end with a letter or digit
+                    hostSelector:
+                      additionalProperties:
+                        maxLength: 63
+                        type: string
+                      maxProperties: 64
+                      type: object
+                      description: 'Labels that a host must all have in spec.hosts to get the script, as in a nodeSelector.
+                        Labels that only its Node has do not count. Default: all hosts.'
+                    script:
+                      maxLength: 65536
+                      type: string
+                      description: 'Text of the script, at most 65536 characters. It must not reboot the host; to ask for
+                        a reboot, it creates the file /run/sealcluster-reboot. Use scriptFrom for secrets: everybody who can
+                        read the SealCluster can read this text.'
+                    scriptFrom:
+                      description: Secret or ConfigMap with the text of the script.
+                      properties:
+                        secretKeyRef:
+                          description: Key of a Secret. Only root can read the resulting file on the hosts.
+                          properties:
+                            name:
+                              description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
+                              maxLength: 253
+                              type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a
+                                  letter or digit
+                            key:
+                              description: Key in the Secret or ConfigMap.
+                              maxLength: 253
+                              type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                                message: must consist of letters, digits, '-', '_' and '.'
+                          required:
+                          - key
+                          - name
+                          type: object
+                        configMapKeyRef:
+                          description: Key of a ConfigMap.
+                          properties:
+                            name:
+                              description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.
+                              maxLength: 253
+                              type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                                message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a
+                                  letter or digit
+                            key:
+                              description: Key in the Secret or ConfigMap.
+                              maxLength: 253
+                              type: string
+                              x-kubernetes-validations:
+                              - rule: self.matches("^[-._a-zA-Z0-9]+$")
+                                message: must consist of letters, digits, '-', '_' and '.'
+                          required:
+                          - key
+                          - name
+                          type: object
+                      type: object
+                      x-kubernetes-validations:
+                      - message: needs exactly one of secretKeyRef and configMapKeyRef
+                        rule: has(self.secretKeyRef) != has(self.configMapKeyRef)
+                    env:
+                      additionalProperties:
+                        maxLength: 4096
+                        type: string
+                      maxProperties: 64
+                      type: object
+                      description: Environment variables for the script. It runs again when they change.
+                    timeout:
+                      default: 30m
+                      description: 'How long the script may run on a host. Numbers with units, such as 1h30m: y (365 days),
+                        w, d, h, m (minutes) or s. Default: 30m.'
+                      maxLength: 32
+                      type: string
+                      x-kubernetes-validations:
+                      - rule: self.matches("^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$")
+                        message: 'must be a duration such as 90s, 1h30m or 10y: whole numbers with y, w, d, h, m or s, more
+                          than zero'
+                  required:
+                  - name
+                  type: object
+                  x-kubernetes-validations:
+                  - message: needs exactly one of script and scriptFrom
+                    rule: has(self.script) != has(self.scriptFrom)
+                maxItems: 32
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
+                description: Scripts that prepare hosts, run in this order. A new host runs them before Kubernetes is installed.
+                  A host that has joined is drained for a script that is new or has changed, under the rules of spec.rollout.
+                  Removing a script undoes nothing.
               env:
                 additionalProperties:
                   maxLength: 4096
@@ -1824,8 +1932,8 @@ spec:
                     type: array
                   approval:
                     description: 'Whether updates begin by themselves. Manual: they wait until a person approves them with
-                      an annotation; the status has the command. Every change of images, settings or task needs a new approval.
-                      Reboots that the operating system asks for need none. Default: Automatic.'
+                      an annotation; the status has the command. Every change of images, settings, host scripts or task needs
+                      a new approval. Reboots that the operating system asks for need none. Default: Automatic.'
                     enum:
                     - Automatic
                     - Manual
@@ -1897,8 +2005,8 @@ spec:
                   reboot:
                     description: 'Whether hosts are rebooted, one after another and drained. IfRequired: when the operating
                       system asks for it, with the file /run/reboot-required (Debian, Ubuntu) or /run/reboot-needed (SUSE),
-                      or with the command needs-restarting (Red Hat and relatives). Never: only people reboot hosts. Default:
-                      Never.'
+                      or with the command needs-restarting (Red Hat and relatives). Never: only people reboot hosts, and scripts
+                      that create the file /run/sealcluster-reboot. Default: Never.'
                     enum:
                     - Never
                     - IfRequired

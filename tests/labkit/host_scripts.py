@@ -13,7 +13,7 @@ from labkit.manifests import ROOT
 
 def example() -> tuple[list[dict[str, Any]], dict[str, Any]]:
     """Returns spec.hostScripts of the example, and the ConfigMap with their texts."""
-    cluster, config_map = yaml.safe_load_all((ROOT / "examples/host-scripts.yaml").read_text())
+    cluster, config_map = yaml.safe_load_all((ROOT / "examples/host-scripts/cluster.yaml").read_text())
     return cluster["spec"]["hostScripts"], config_map
 
 

@@ -67,6 +67,9 @@ bad:
 - {name: config with an absolute path, spec: {configs: [{path: /etc/a, data: x}]}, field: "spec.configs[0].path"}
 - {name: config that climbs out, spec: {configs: [{path: etc/../../a, data: x}]}, field: "spec.configs[0].path"}
 - {name: unknown strategy, spec: {configs: [{path: etc/a, strategy: patch, data: x}]}, field: "spec.configs[0].strategy"}
+# host scripts
+- {name: a host script without text, spec: {hostScripts: [{name: a}]}, field: "spec.hostScripts[0]", says: exactly one of script and scriptFrom}
+- {name: a host script with a file name, spec: {hostScripts: [{name: disk.sh, script: x}]}, field: "spec.hostScripts[0].name"}
 # network and endpoint
 - {name: pod network that is none, spec: {network: {podSubnet: 10.0.0.0}}, field: spec.network.podSubnet, says: must be one IPv4 network}
 - {name: pod network with host bits, spec: {network: {podSubnet: 100.64.0.1/10}}, field: spec.network.podSubnet, says: without host bits}

@@ -8,9 +8,9 @@ spec:
   - {name: kubernetes, ref: "kubernetes:v1.37.3"}
   - {name: flannel, ref: "flannel:v0.28.11"}
   hosts:
-  - {name: cp1, address: 192.168.0.2, roles: [control-plane]}
-  - {name: w1, address: 192.168.0.3, roles: [worker]}
-  - {name: w2, address: 192.168.0.4, roles: [worker], labels: {example.com/pool: compute}}
+  - {name: cp1, address: 192.0.2.2, roles: [control-plane]}
+  - {name: w1, address: 192.0.2.3, roles: [worker]}
+  - {name: w2, address: 192.0.2.4, roles: [worker], labels: {example.com/pool: compute}}
   ssh:
     credentialsSecretRef: {name: ssh}
     hostKeys: {policy: TrustOnFirstUse}
