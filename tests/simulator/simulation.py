@@ -26,6 +26,7 @@ from simulator.model.bmcs import ModelBmcs
 from simulator.model.certs import ModelCerts
 from simulator.model.host import ModelHosts
 from simulator.model.images import ModelImages
+from simulator.model.kube import CONTROL_PLANE_TAINT
 from simulator.model.machine import Machine
 from simulator.model.model import Model
 from simulator.model.workload import ModelWorkloads
@@ -163,6 +164,7 @@ class Simulation:
         def listen(report: Report) -> None:
             effects.alive()
             waits.check(report)
+            self._follow_drains(report)
             for violation in reused_results.outdated(report.view) if self.replans else ():
                 self.model.violate(violation)
             operator.reports.append(report)
@@ -177,6 +179,17 @@ class Simulation:
             self._supervise(operator, self.wrap(ports), listen), name=operator.name, context=context
         )
         return operator
+
+    def _follow_drains(self, report: Report) -> None:
+        """Keep `Machine.is_updated_alone` current. The report tells only when an update begins and ends."""
+        kube = self.model.kube_of(report.view.state.cluster_id)
+        nodes = kube.nodes if kube is not None else {}
+        draining = {action.host for action in report.running.values() if action.drains}
+        for name, entry in report.view.state.inventory.items():
+            machine = self.model.machines.get(name)
+            if machine is not None and not entry.drained:
+                others = (node for node in nodes.values() if node.name != name and node.ready)
+                machine.is_updated_alone = name in draining and all(CONTROL_PLANE_TAINT in node.taints for node in others)
 
     async def _supervise(self, operator: Operator, ports: Ports, listen: Callable[[Report], None]) -> None:
         """Do what the manager does around an engine: restart it after transient errors, stop it when superseded."""

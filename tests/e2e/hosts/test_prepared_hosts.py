@@ -7,6 +7,7 @@ import os
 import re
 import threading
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 from urllib.parse import urlsplit
 
 import pytest
@@ -61,7 +62,7 @@ def here(module_site):
         site.disks = {name: stack.enter_context(empty_disk(site.folder / name, 3072)) for name in (PLAIN, CHOSEN, REPLACEMENT)}
         for name, device in site.disks.items():
             machine = site.lab.machines[name]
-            unit = DISK_UNIT.format(device=device, minor=os.minor(os.stat(device).st_rdev))
+            unit = DISK_UNIT.format(device=device, minor=os.minor(Path(device).stat().st_rdev))
             machine.exec("cat >/etc/systemd/system/disk.service && systemctl enable --now disk", input=unit.encode())
             machine.exec("rm -f /etc/apt/sources.list.d/* && echo 'deb [trusted=yes] http://packages.invalid ./' >/etc/apt/sources.list")
         site.booted = stack.enter_context(firmware(site.lab, faults))

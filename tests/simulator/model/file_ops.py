@@ -249,7 +249,7 @@ def has_pods_that_could_leave(run: Execution) -> bool:
     """Return True if the machine has a Node that is not cordoned, while another one takes ordinary pods."""
     kube = run.model.control_planes.of(run.machine)
     node = kube.nodes.get(run.machine.name) if kube else None
-    if kube is None or node is None or node.unschedulable:
+    if kube is None or node is None or node.unschedulable or run.machine.is_updated_alone:
         return False
     others = (other for other in kube.nodes.values() if other is not node and other.ready and not other.unschedulable)
     return any(CONTROL_PLANE_TAINT not in other.taints for other in others)

@@ -160,6 +160,8 @@ class Machine:
     """What showed that somebody else used the machine when it was claimed as a new host."""
     scripts: dict[str, str] = field(default_factory=dict)
     """The text of each script of the user whose last run has succeeded, by journal step."""
+    is_updated_alone: bool = False
+    """True during an update at whose beginning no other Node took ordinary pods. One that joins meanwhile comes too late."""
     needs_containerd: str = ""
     """A package that depends on that of containerd."""
     init_fails: bool = False
