@@ -108,6 +108,8 @@ def _endpoint_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
         yield FieldError("spec.registry.domain", "equals spec.endpoint.domain: choose two different names")
     if endpoint.port == registry.port:
         yield FieldError("spec.registry.port", "equals spec.endpoint.port: choose two different ports")
+    if registry.pull_port in (registry.port, endpoint.port, 2379, 2380, 2381, 5002, *range(10248, 10260)):
+        yield FieldError("spec.registry.pullPort", "is a port that the cluster uses for something else: choose another one")
     if endpoint.address == endpoint.vip:
         yield FieldError("spec.endpoint.address", "equals spec.endpoint.vip: choose an unused address in the hosts' own network")
     for name, subnet in (("podSubnet", spec.network.pod_subnet), ("serviceSubnet", spec.network.service_subnet)):
@@ -167,6 +169,7 @@ def _adoption_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
         "configs": spec.configs,
         "registries": spec.registries,
         "apiServer": spec.api_server_places(),
+        **{f"certificates.{name}SecretRef": secret for name, secret in spec.certificates.ca_secrets.items()},
         "endpoint.address": spec.endpoint.address,
         "hostScripts": spec.host_scripts,
         "rollout.task": spec.rollout.task,
