@@ -16,7 +16,7 @@ from sealcluster.render.kubeadm.inputs import NEWEST_MINOR
 from sealcluster.rules.add_ons.checks import supports
 from sealcluster.rules.self_management import operator_entry
 
-_OLDEST_BUILT_IN = 24
+_OLDEST_BUILT_IN = 23
 _NUMBER = r"(?:0|[1-9][0-9]{0,3})"
 _TYPED = re.compile(rf"v?(1\.{_NUMBER})(\.{_NUMBER})?")
 _OWNERS = {

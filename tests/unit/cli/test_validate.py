@@ -30,7 +30,7 @@ def validate(cli):
 @pytest.mark.parametrize(
     ("image", "field"),
     [
-        *(({"ref": f"kubernetes{tag}"}, "ref") for tag in ("", ":latest", ":1.34.4", ":v1.34", ":v1.23.6", ":v11.34.3")),
+        *(({"ref": f"kubernetes{tag}"}, "ref") for tag in ("", ":latest", ":1.34.4", ":v1.34", ":v1.22.17", ":v11.34.3")),
         ({"ref": "flannel:0.28.11"}, "ref"),
         ({"ref": "kubernetes:v1.34.3", "recipe": 999}, "ref"),
         ({"ref": "kubernetes:v1.34.3", "intermediateRefs": ["kubernetes:v1.33"]}, "intermediateRefs[0]"),

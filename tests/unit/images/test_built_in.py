@@ -199,7 +199,7 @@ async def test_a_short_name_can_still_mean_docker_hub(mirrored: ImageSettings, m
         ("kubernetes:v1.53.0", "no such release", "such as kubernetes:v1.35.2"),
         ("kubernetes:v1.34.1", "has no such file", "delivers the content of dl.k8s.io"),
         ("flannel:v0.29.0", "no such release", "such as flannel:v0.28.11"),
-        ("kubernetes:v1.23.6", "the oldest built-in version is v1.24.0", "newer"),
+        ("kubernetes:v1.22.17", "the oldest built-in version is v1.23.0", "newer"),
         *((ref, "in the form kubernetes:vX.Y.Z", "docker.io/library/") for ref in ("kubernetes", "kubernetes:1.34.3", "kubernetes:v1.34")),
     ],
 )
@@ -322,6 +322,17 @@ async def test_steps_of_an_upgrade_are_the_newest_patches_with_a_runtime_that_fi
     assert steps == {"v1.29": "kubernetes:v1.29.14", "v1.33": "kubernetes:v1.33.6", "v1.34": KUBERNETES}
     versions = {item.name: item.version for item in inputs_of(await build(mirrored, steps["v1.29"]))}
     assert (versions["containerd"], versions["crictl"]) == ("1.7.36", "1.29.0")
+
+
+def test_v123_is_built_in_from_recipe_5_on() -> None:
+    old, new = (
+        {item.name: item.version for item in recipe.load_recipe().downloads(ref, "amd64")} for ref in ("kubernetes:v1.23.8", KUBERNETES)
+    )
+    assert old.keys() == new.keys()
+    assert (old["containerd"], old["crictl"]) == ("1.7.36", "1.23.0")
+    with pytest.raises(UnsupportedImage, match=r"recipe 4 begins at v1\.24\.0") as refusal:
+        recipe.load_recipe(4).release("kubernetes:v1.23.8")
+    assert refusal.value.remedy == f"use recipe {recipe.revisions()[-1]}"
 
 
 def test_a_release_after_ours_needs_nothing_that_may_not_exist_yet() -> None:

@@ -79,8 +79,17 @@ class Recipe:
             raise UnsupportedImage(f"building {ref}: this version is not built in", remedy=self._remedy_for_unknown(found[1]))
         oldest = self.sources.get("oldest", found[1])
         if version_numbers(found[1]) < version_numbers(oldest):
-            raise UnsupportedImage(f"building {ref}: the oldest built-in version is v{oldest}", remedy="use a newer version")
+            raise self._too_old(ref, found[1])
         return found[1]
+
+    def _too_old(self, ref: str, release: str) -> UnsupportedImage:
+        """Return the error for a release before this recipe's oldest one. The newest recipe may reach further back."""
+        newest = load_recipe(0, self.name)
+        oldest = newest.sources["oldest"]
+        if version_numbers(release) < version_numbers(oldest):
+            return UnsupportedImage(f"building {ref}: the oldest built-in version is v{oldest}", remedy="use a newer version")
+        cause = f"recipe {self.revision} begins at v{self.sources['oldest']}"
+        return UnsupportedImage(f"building {ref}: {cause}", remedy=f"use recipe {newest.revision}")
 
     def accepts(self, release: str) -> bool:
         """Return False if the recipe lists its releases, and this version (without `v`) is neither one nor a later patch of one."""
