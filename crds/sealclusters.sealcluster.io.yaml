@@ -306,9 +306,11 @@ spec:
                       description: 'IPv6 address of the Node, with dual stack. Default: a permanent one of the interface that
                         has nodeIP.'
                     roles:
-                      description: Either control-plane or worker. If you change this role, the host is removed from the cluster
-                        and joins again. Add registry to run the cluster's registry on this host; if no host has this role,
-                        every control-plane host runs it. master and node are other spellings of control-plane and worker.
+                      description: control-plane, worker or both. With both, the Node has no control-plane taint and takes
+                        ordinary pods; adding or removing worker changes only that taint. If you add or remove control-plane,
+                        the host is removed from the cluster and joins again. Add registry to run the cluster's registry on
+                        this host; if no host has this role, every control-plane host runs it. master and node are other spellings
+                        of control-plane and worker.
                       items:
                         description: Role of a host in the cluster.
                         enum:
@@ -318,7 +320,7 @@ spec:
                         - master
                         - node
                         type: string
-                      maxItems: 2
+                      maxItems: 3
                       minItems: 1
                       type: array
                       x-kubernetes-list-type: set
@@ -524,7 +526,8 @@ spec:
                       maxItems: 32
                       type: array
                       description: Taints of the Node, in addition to the control-plane taint that kubeadm sets. An empty
-                        list also removes the control-plane taint. In a cluster with a single host, kubeadm sets none.
+                        list also removes the control-plane taint. On a host with the role worker, and in a cluster with a
+                        single host, kubeadm sets none.
                     kubelet:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -632,8 +635,9 @@ spec:
                   x-kubernetes-map-type: atomic
                   x-kubernetes-validations:
                   - fieldPath: .roles
-                    message: needs exactly one of control-plane and worker; registry only in addition to one of them
-                    rule: self.roles.exists_one(r, r != 'registry')
+                    message: needs control-plane, worker or both, each once; registry only in addition
+                    rule: self.roles.exists_one(r, r != 'registry') || (self.roles.exists_one(r, r in ['control-plane', 'master'])
+                      && self.roles.exists_one(r, r in ['worker', 'node']))
                 maxItems: 2000
                 minItems: 1
                 type: array
@@ -2134,7 +2138,7 @@ spec:
                     description: 'Deprecated: use controlPlane, which has the same value.'
                   workers:
                     default: 0/0
-                    description: Ready and desired workers, such as 4/5.
+                    description: Ready and desired workers outside the control plane, such as 4/5.
                     maxLength: 16
                     type: string
                   ready:
@@ -2174,7 +2178,7 @@ spec:
                         - master
                         - node
                         type: string
-                      maxItems: 2
+                      maxItems: 3
                       type: array
                       description: Roles of the host in the spec, or its last roles if the host is being removed. With more
                         than 200 hosts, omitted if the spec has them.

@@ -67,7 +67,12 @@ VALUES: Mapping[str, Sequence[Any]] = {
     "pullSecretRefs[]": [{"name": "pull"}],
     "hosts[]": [specs.host("w2", 22, "worker"), specs.host("m4", 4, "control-plane")],
     "hosts[].name": [Of("w1", "w9")],
-    "hosts[].roles": [Of("w1", ["worker", "registry"]), Of("m1", ["control-plane", "registry"]), Of("w1", ["control-plane"])],
+    "hosts[].roles": [
+        Of("w1", ["worker", "registry"]),
+        Of("m1", ["control-plane", "registry"]),
+        Of("m1", ["control-plane", "worker"]),
+        Of("w1", ["control-plane"]),
+    ],
     "hosts[].env": _ENV,
     "hosts[].labels": [{"zone": "a"}, {"zone": "b", "disk": "ssd"}],
     "hosts[].taints": [[], [{"key": "dedicated", "effect": "PreferNoSchedule"}]],

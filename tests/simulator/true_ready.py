@@ -6,12 +6,12 @@ from collections.abc import Iterator, Mapping
 from functools import lru_cache
 from typing import Any
 
-from sealcluster.api import Host, SealClusterSpec
+from sealcluster.api import Host, Role, SealClusterSpec
 from sealcluster.core.state import Cause
 from sealcluster.status.report import Report
 from sealcluster.status.warnings import warnings
 from simulator.model import configs, etcd_tuning, kubelet
-from simulator.model.kube import ModelKube
+from simulator.model.kube import CONTROL_PLANE_TAINT, ModelKube
 from simulator.model.lost_nodes import stateful_pods
 from simulator.model.machine import Machine
 from simulator.simulation import Simulation
@@ -60,6 +60,7 @@ class TrueReady:
         kube = model.kube_of(self._sim.state_id())
         if kube is None:
             return
+        yield from self._wrong_taints(report, kube)
         for host in hosts_in_service(self._sim, spec):
             machine = model.machine(str(host.name))
             if obstacle := self._obstacle_to_pods(kube, machine):
@@ -74,6 +75,15 @@ class TrueReady:
             # Without the proof that a host is off, only a person may free its pods. The status must then ask for that.
             untold = (pod for pod in stateful_pods(kube, name) if not any(pod in text for text in warnings(report.view)))
             yield from (f"the pod {pod} waits on {name}, which is off" for pod in untold)
+
+    def _wrong_taints(self, report: Report, kube: ModelKube) -> Iterator[str]:
+        """Yield where the control-plane taint keeps pods away although the spec wants them there, or the status is silent."""
+        tainted = {node.name for node in kube.nodes.values() if CONTROL_PLANE_TAINT in node.taints}
+        workers = (host.name for host in hosts_in_service(self._sim, report.view.spec) if Role.WORKER in host.roles)
+        yield from (f"the worker {name} has the control-plane taint" for name in workers if name in tainted)
+        is_reserved = all(host.name in tainted and Role.WORKER not in host.roles for host in report.view.spec.hosts)
+        if is_reserved and not any("taint" in text for text in warnings(report.view)):
+            yield "no Node takes ordinary pods, and no warning says so"
 
     def _obstacle_to_pods(self, kube: ModelKube, machine: Machine) -> str:
         """Return why a new pod on this machine would not reach a new Service; empty if it would."""

@@ -46,7 +46,7 @@ def _distinct(roles: tuple[Role, ...]) -> tuple[Role, ...]:
 
 Roles = Annotated[
     tuple[Role, ...],
-    Field(min_length=1, max_length=2, json_schema_extra={"x-kubernetes-list-type": "set"}),
+    Field(min_length=1, max_length=3, json_schema_extra={"x-kubernetes-list-type": "set"}),
     AfterValidator(_distinct),
 ]
 """Roles of a host, without duplicates."""
@@ -60,9 +60,11 @@ class Host(ApiModel):
 
     rules: ClassVar[tuple[Rule, ...]] = (
         Rule(
-            cel="self.roles.exists_one(r, r != 'registry')",
-            holds=lambda host: (Role.CONTROL_PLANE in host.roles) != (Role.WORKER in host.roles),
-            message="needs exactly one of control-plane and worker; registry only in addition to one of them",
+            # The API server sees roles as they were typed, so it takes two spellings of one role for two roles.
+            cel="self.roles.exists_one(r, r != 'registry') || "
+            "(self.roles.exists_one(r, r in ['control-plane', 'master']) && self.roles.exists_one(r, r in ['worker', 'node']))",
+            holds=lambda host: Role.CONTROL_PLANE in host.roles or Role.WORKER in host.roles,
+            message="needs control-plane, worker or both, each once; registry only in addition",
             field="roles",
         ),
     )
@@ -86,7 +88,8 @@ class Host(ApiModel):
     """IPv6 address of the Node, with dual stack. Default: a permanent one of the interface that has nodeIP."""
 
     roles: Roles
-    """Either control-plane or worker. If you change this role, the host is removed from the cluster and joins again. Add registry to
+    """control-plane, worker or both. With both, the Node has no control-plane taint and takes ordinary pods; adding or removing worker
+    changes only that taint. If you add or remove control-plane, the host is removed from the cluster and joins again. Add registry to
     run the cluster's registry on this host; if no host has this role, every control-plane host runs it. master and node
     are other spellings of control-plane and worker."""
 
@@ -104,7 +107,7 @@ class Host(ApiModel):
 
     taints: Annotated[tuple[Taint, ...], Field(max_length=32)] | None = None
     """Taints of the Node, in addition to the control-plane taint that kubeadm sets. An empty list also removes the control-plane
-    taint. In a cluster with a single host, kubeadm sets none."""
+    taint. On a host with the role worker, and in a cluster with a single host, kubeadm sets none."""
 
     kubelet: Document | None = None
     """Fields of KubeletConfiguration for this host, merged over spec.kubeadm.kubelet: maps are merged, and lists are replaced. A change
@@ -131,6 +134,11 @@ class Host(ApiModel):
     def is_control_plane(self) -> bool:
         """True if the host has the role control-plane."""
         return Role.CONTROL_PLANE in self.roles
+
+    @property
+    def is_also_worker(self) -> bool:
+        """True if the host has the role worker in addition to control-plane."""
+        return self.is_control_plane and Role.WORKER in self.roles
 
     @property
     def is_master(self) -> bool:

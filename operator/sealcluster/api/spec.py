@@ -168,7 +168,7 @@ class SealClusterSpec(ApiModel):
         return self.control_plane()
 
     def workers(self) -> tuple[Host, ...]:
-        """Returns the workers, in the order of spec.hosts."""
+        """Returns the hosts outside the control plane, in the order of spec.hosts."""
         return tuple(host for host in self.hosts if not host.is_control_plane)
 
     def host(self, name: str) -> Host | None:

@@ -110,7 +110,7 @@ class HostStatus(StatusModel):
     """Address of the host in the spec, or its last address if the host is being removed. With more than 200 hosts, omitted if the spec
     has it."""
 
-    roles: Annotated[tuple[Role, ...], Field(max_length=2)] | None = None
+    roles: Annotated[tuple[Role, ...], Field(max_length=3)] | None = None
     """Roles of the host in the spec, or its last roles if the host is being removed. With more than 200 hosts, omitted if the spec has
     them."""
 
@@ -149,7 +149,7 @@ class NodeCounts(StatusModel):
     """Deprecated: use controlPlane, which has the same value."""
 
     workers: Annotated[str, StringConstraints(max_length=16)] = "0/0"
-    """Ready and desired workers, such as 4/5."""
+    """Ready and desired workers outside the control plane, such as 4/5."""
 
     ready: Count = 0
     """Number of ready Nodes."""

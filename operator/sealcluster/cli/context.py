@@ -20,6 +20,9 @@ if TYPE_CHECKING:
     from sealcluster.cli.output.progress import ProgressLines
     from sealcluster.cli.state.records import Records
 
+TYPED = "sealcluster.typed"
+"""The key under which a command leaves `Context.typed` in typer's context."""
+
 
 @dataclass(frozen=True)
 class Context:
@@ -29,6 +32,8 @@ class Context:
     common: CommonOptions
     program: str
     """Name by which the program was called: sealcluster or kubectl-seal."""
+    typed: tuple[str, ...] = ()
+    """The subcommand and its arguments, as they were typed."""
 
     def records(self, name: str | None) -> Records:
         """Returns the records of the named cluster, or of the only one. Raises TerminalError if there are several.
@@ -64,7 +69,7 @@ class Context:
 def make_context(ctx: typer.Context, common: CommonOptions) -> Context:
     """Configures the log and returns the context. Tests pass a model of the environment in `ctx.obj`."""
     log_files.configure(common.log_file or common.root / ".log", common.verbose)
-    return Context(ctx.obj or Environment(), common, str(ctx.find_root().info_name or "sealcluster"))
+    return Context(ctx.obj or Environment(), common, str(ctx.find_root().info_name or "sealcluster"), ctx.meta.get(TYPED, ()))
 
 
 def emit(document: Mapping[str, Any], output: Format) -> None:

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar
 from urllib.parse import urlsplit
 
 from sealcluster.cli.input.text_files import read, read_documents, unreadable
+from sealcluster.cli.input.this_machine import ThisMachine, this_machine
 from sealcluster.cli.options import ManagementOptions
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import invalid_spec
@@ -90,6 +91,10 @@ class Environment:
         from sealcluster.backup.store import download  # noqa: PLC0415 - only `recover` needs it
 
         return download(url, target)
+
+    def this_machine(self) -> ThisMachine | None:
+        """Returns how SSH would reach the machine on which the command runs; None if that is unknown."""
+        return this_machine()
 
     def now(self) -> float:
         """Returns the time in seconds since the epoch."""

@@ -136,7 +136,7 @@ class ClusterOptions:
             help="Control-plane hosts: IP, NAME, each with :PORT, IP-IP or a network such as 10.0.0.8/29, comma-separated. Repeatable.",
         ),
     ] = None
-    nodes: Annotated[list[str] | None, typer.Option(metavar="ADDRESSES", help="Workers, in the same form.")] = None
+    nodes: Annotated[list[str] | None, typer.Option(metavar="ADDRESSES", help="Workers, in the same form. A host can be in both.")] = None
     name: Annotated[
         str,
         typer.Option("--name", "--cluster", metavar="NAME", help="Name of the cluster.", autocompletion=complete_cluster),

@@ -12,7 +12,7 @@ import typer.core
 from typer.exceptions import TyperException
 
 from sealcluster.cli import habits
-from sealcluster.cli.context import Context, make_context
+from sealcluster.cli.context import TYPED, Context, make_context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.options import CommonOptions
 
@@ -67,6 +67,7 @@ class Command(typer.core.TyperCommand):
         """Says what to type instead of an option of sealos, and warns of a value that a later one replaces."""
         if ctx.resilient_parsing:
             return super().parse_args(ctx, args)
+        ctx.meta[TYPED] = (self.name, *args)
         try:
             _, _, given = self.make_parser(ctx).parse_args(list(args))
         except TyperException as error:

@@ -101,10 +101,15 @@ class HostView:
 
     @cached_property
     def roles(self) -> tuple[str, ...]:
-        """Roles in the spec; for a removed host, those on record."""
-        if self.spec is not None:
-            return tuple(str(r) for r in self.spec.roles)
-        return self.entry.roles if self.entry else ()
+        """The roles that decide what is installed: those in the spec; for a removed host, those on record.
+
+        A control-plane host's role worker is left out, because it concerns only the Node. Images and earlier releases expect
+        one of the two, and an image's files would change with it.
+        """
+        if self.spec is None:
+            return self.entry.roles if self.entry else ()
+        roles = tuple(str(role) for role in self.spec.roles)
+        return tuple(role for role in roles if role != "worker") if self.spec.is_also_worker else roles
 
     @cached_property
     def is_control_plane(self) -> bool:

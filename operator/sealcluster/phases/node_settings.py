@@ -7,12 +7,9 @@ from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.rules.names import CONTROL_PLANE_TAINTS
+from sealcluster.rules.taints import managed_taints, taint_id, wanted_taints
 
 UPDATE = ActionType("update", "update labels and taints", Stops.NOTHING)
-
-Taint = tuple[str, str, str]
-"""The key, value and effect of a taint. Key and effect identify it."""
 
 
 class NodeSettings(Phase):
@@ -57,38 +54,5 @@ def _differs(view: ClusterView, host: HostView, node: NodeFacts) -> bool:
     wanted = wanted_taints(view, host, node)
     if wanted is None:
         return False
-    wanted_ids = frozenset(_taint_id(taint) for taint in wanted)
-    managed_ids = wanted_ids | (node.our_taints or frozenset())
-    present = {taint for taint in node.taints if _taint_id(taint) in managed_ids or _is_control_plane_taint(taint)}
-    return present != set(wanted) or node.our_taints != wanted_ids
-
-
-def wanted_taints(view: ClusterView, host: HostView, node: NodeFacts) -> tuple[Taint, ...] | None:
-    """Return the taints that the Node must have, including that of the control plane.
-
-    Return None if the spec names none and we never set any. An empty list in the spec means no taint at all. A list
-    without the control plane's taint adds to that taint, as it does when the host joins.
-    """
-    assert host.spec is not None
-    if host.spec.taints is None and node.our_taints is None:
-        return None
-    of_spec = tuple((taint.key, taint.value, str(taint.effect)) for taint in host.spec.taints or ())
-    runs_workloads = host.spec.taints == () or not host.spec.is_control_plane or len(view.desired) == 1
-    if runs_workloads:
-        return of_spec
-    of_kubeadm = [taint for taint in node.taints if _is_control_plane_taint(taint)]
-    if not of_kubeadm:
-        of_kubeadm = [(CONTROL_PLANE_TAINTS[0], "", "NoSchedule")]
-    overridden = {_taint_id(taint) for taint in of_spec}
-    kept = [taint for taint in of_kubeadm if _taint_id(taint) not in overridden]
-    return (*kept, *of_spec)
-
-
-def _taint_id(taint: Taint) -> tuple[str, str]:
-    key, _, effect = taint
-    return key, effect
-
-
-def _is_control_plane_taint(taint: Taint) -> bool:
-    key, _, _ = taint
-    return key in CONTROL_PLANE_TAINTS
+    wanted_ids = frozenset(taint_id(taint) for taint in wanted)
+    return managed_taints(node, wanted) != set(wanted) or node.our_taints != wanted_ids

@@ -100,6 +100,7 @@ def node_inputs(view: ClusterView, host: HostView) -> NodeInputs:
         address=host.node_ip,
         cri_socket=_cri_socket_url(env.get("SEALOS_SYS_CRI_ENDPOINT", "")),
         taints=taints,
+        is_also_worker=host.spec is not None and host.spec.is_also_worker,
         ipv6=host.node_ipv6 if view.spec.network.dual_stack else "",
     )
 

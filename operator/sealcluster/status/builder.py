@@ -166,7 +166,7 @@ def _host(report: Report, host: HostView, problem: Problem | None, action: Actio
     return HostStatus(
         name=host.name,
         address=host.address,
-        roles=tuple(Role(r) for r in host.roles),
+        roles=host.spec.roles if host.spec else tuple(Role(r) for r in host.roles),
         state=_host_state(report, host, problem, report.phases[action.phase] if action else None),
         reason=str(problem.reason) if problem else None,
         message=_cut(message, SHORT),

@@ -18,6 +18,7 @@ from sealcluster.rules.power.messages import power_warnings
 from sealcluster.rules.repair_halt import halt_warnings
 from sealcluster.rules.rollout.flag_check import unchecked_flags
 from sealcluster.rules.rollout.removed_apis import removed_apis
+from sealcluster.rules.taints import taint_warnings
 from sealcluster.status.conditions import shorten
 from sealcluster.status.value_warnings import value_warnings
 
@@ -43,6 +44,7 @@ def _warnings(view: ClusterView) -> Iterator[str]:
     yield from removed_apis(view)
     yield from unchecked_flags(view)
     yield from lost_claims(view)
+    yield from taint_warnings(view)
     if view.network.ignored_policy:
         yield (
             f"nothing enforces NetworkPolicies such as {view.network.ignored_policy}, because Flannel runs alone: "

@@ -1,10 +1,13 @@
 """Labels and taints follow the spec in both directions, touch no machine, and leave alone what others put on a Node."""
 
 from sealcluster.api.hosts import Taint
+from sealcluster.rules.taints import taint_warnings
 from sim.simulate import cluster, simulate
+from sim.updates.common import images, push
 
 THEIRS = ("somebody.example/gpu", "yes", "NoSchedule")
 MASTER = ("node-role.kubernetes.io/control-plane", "", "NoSchedule")
+BOTH = ["control-plane", "worker"]
 
 
 def with_host(spec, name, **changes):
@@ -50,5 +53,57 @@ def test_a_masters_own_taint_goes_only_for_an_empty_list_and_comes_back():
         assert node.taints == ()
         await sim.apply(plain)
         assert node.taints == (MASTER,)
+
+    simulate(plain, scenario)
+
+
+def test_the_role_worker_changes_only_the_taint_of_a_control_plane_host():
+    plain = cluster("m1", "m2", "m3")
+    both = cluster("m1", "m2", "m3", roles={"m1": BOTH, "m2": ["node", "master"]})
+
+    async def scenario(sim):
+        before = await sim.settled()
+        report = await sim.apply(with_host(both, "m2", taints=(Taint(key="a", effect="NoSchedule"),)))
+        assert {name: node.taints for name, node in sim.kube.nodes.items()} == {"m1": (), "m2": (("a", "", "NoSchedule"),), "m3": (MASTER,)}
+        assert (sim.work(), list(taint_warnings(report.view))) == ({}, [])
+        assert report.view.state.inventory == before.view.state.inventory, "earlier releases read only one of the two roles"
+        report = await sim.apply(plain)
+        assert ({node.taints for node in sim.kube.nodes.values()}, sim.work()) == ({(MASTER,)}, {})
+        (warning,) = taint_warnings(report.view)
+        assert "[control-plane, worker]" in warning
+
+    simulate(plain, scenario)
+
+
+def test_hosts_with_both_roles_join_without_the_taint_and_later_get_that_of_their_version():
+    old = images("v1.23.8")
+
+    def assert_untainted(report):
+        assert not any(node.taints for node in report.view.cluster.nodes.values())
+
+    async def scenario(sim):
+        push(sim, "v1.23.8")
+        sim.each.append(assert_untainted)
+        await sim.settled()
+        sim.each.remove(assert_untainted)
+        await sim.apply(cluster("m1", "m2", roles={"m1": [*BOTH, "registry"]}, images=old))
+        assert sim.kube.nodes["m2"].taints == (("node-role.kubernetes.io/master", "", "NoSchedule"),)
+
+    simulate(cluster("m1", "m2", roles={"m1": [*BOTH, "registry"], "m2": BOTH}, images=old), scenario)
+
+
+def test_the_warning_follows_the_taints_whoever_has_set_them():
+    plain = cluster("m1", "m2", "m3", "w1")
+
+    async def warned(sim, name, *taints):
+        sim.kube.nodes[name].taints = taints
+        report = await sim.until(lambda report: report.view.cluster.nodes[name].taints == taints)
+        return "".join(taint_warnings(report.view))
+
+    async def scenario(sim):
+        await sim.settled()
+        assert not await warned(sim, "w1", ("node.kubernetes.io/unschedulable", "", "NoSchedule"), ("a", "", "PreferNoSchedule"))
+        assert THEIRS[0] in await warned(sim, "w1", THEIRS)
+        assert not await warned(sim, "m2")
 
     simulate(plain, scenario)

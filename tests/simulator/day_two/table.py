@@ -65,6 +65,7 @@ OPERATIONS: dict[str, Operation] = {
     # hosts
     "add-host": Operation(hosts.add_host),
     "remove-host": Operation(hosts.remove_host, hosts=2),
+    "worker-role": Operation(hosts.toggle_worker_role, weight=0.5),
     "removal-approval": Operation(hosts.guard_removals, once=True),
     "small-edits": Operation(hosts.remove_in_small_edits, hosts=3, once=True, weight=0.3),
     "short-list": Operation(hosts.shorten_hosts, hosts=2, after=("removal-approval",), weight=0.5),

@@ -15,8 +15,8 @@ bad:
   spec: {hosts: [{name: m1, address: 10.0.0.1, roles: [control-plane]}, {name: m1, address: 10.0.0.2, roles: [worker]}]}
   field: spec.hosts
 - {name: no roles, spec: {hosts: [{name: m1, address: 10.0.0.1}]}, field: "spec.hosts[0].roles"}
-- {name: registry only, spec: {hosts: [{name: m1, address: 10.0.0.1, roles: [control-plane]}, {name: r1, address: 10.0.0.3, roles: [registry]}]}, field: "spec.hosts[1].roles", says: exactly one of control-plane and worker}
-- {name: control plane and worker, spec: {hosts: [{name: m1, address: 10.0.0.1, roles: [control-plane, worker]}]}, field: "spec.hosts[0].roles", says: exactly one of control-plane and worker}
+- {name: registry only, spec: {hosts: [{name: m1, address: 10.0.0.1, roles: [control-plane]}, {name: r1, address: 10.0.0.3, roles: [registry]}]}, field: "spec.hosts[1].roles", says: worker or both}
+- {name: two spellings of a role, spec: {hosts: [{name: m1, address: 10.0.0.1, roles: [control-plane, worker, node]}]}, field: "spec.hosts[0].roles"}
 - {name: a role twice, spec: {hosts: [{name: m1, address: 10.0.0.1, roles: [control-plane, control-plane]}]}, field: "spec.hosts[0].roles"}
 - {name: unknown role, spec: {hosts: [{name: m1, address: 10.0.0.1, roles: [controller]}]}, field: "spec.hosts[0].roles[0]"}
 - {name: name in capitals, spec: {hosts: [{name: M1, address: 10.0.0.1, roles: [control-plane]}]}, field: "spec.hosts[0].name"}

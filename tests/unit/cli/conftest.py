@@ -16,6 +16,7 @@ import pytest
 from typer.testing import CliRunner
 
 from sealcluster.cli.environment import Environment, network_settings
+from sealcluster.cli.input.this_machine import ThisMachine
 from sealcluster.cli.main import app
 from sealcluster.engine import Ports
 from sealcluster.kube.client import KubeClient
@@ -140,6 +141,10 @@ class ModelEnvironment:
     async def management_client(self, kubeconfig, context):
         self.planes.append((kubeconfig, context))
         yield KubeClient(self.kube)
+
+    def this_machine(self):
+        """The command runs on the model's first machine."""
+        return ThisMachine("10.0.0.11", "root")
 
     def now(self):
         return EPOCH + self.loop.time()

@@ -200,13 +200,27 @@ def test_a_new_host_gets_a_free_name():
     ("more", "says"),
     [
         ({"masters": ""}, "a new cluster needs at least one"),
-        ({"nodes": "10.0.0.1"}, "both contain 10.0.0.1"),
         ({"env": ["A"]}, "reading --env: 'A' does not have the form NAME=VALUE"),
     ],
 )
 def test_invalid_options_are_refused(more, says):
     with pytest.raises(TerminalError, match=says):
         build(shape(**more), None)
+
+
+@pytest.mark.parametrize("nodes", ["10.0.0.1", "10.0.0.1:22"])
+def test_a_host_in_both_options_has_both_roles(nodes):
+    document = build(shape(nodes=nodes), None)
+    (host,) = document["spec"]["hosts"]
+    assert (host["name"], host["roles"], host.get("forwarded")) == ("default-m1", ["control-plane", "worker"], None)
+    assert build(shape(nodes=nodes), document) == build(shape(), document) == document
+
+
+def test_the_port_tells_which_host_behind_an_address_is_also_a_worker():
+    hosts = build(shape(masters="10.0.0.1:2201,10.0.0.1:2202", nodes="10.0.0.1:2202,10.0.0.1:2203"), None)["spec"]["hosts"]
+    assert [host["roles"] for host in hosts] == [["control-plane"], ["control-plane", "worker"], ["worker"]]
+    with pytest.raises(TerminalError, match="is already host default-m1"):
+        build(shape(masters="", nodes="10.0.0.1:2202"), build(shape(), None))
 
 
 def test_run_does_not_change_the_role_of_a_host():

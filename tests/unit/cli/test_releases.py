@@ -128,7 +128,7 @@ def test_the_manifests_of_a_release_are_accepted(path):
     assert read_manifests(path).cluster.spec.control_plane()
 
 
-@pytest.mark.parametrize("roles", [["master", "control-plane"], ["master", "worker"], ["node", "worker"], ["Master"]])
+@pytest.mark.parametrize("roles", [["master", "control-plane"], ["master", "worker", "node"], ["node", "worker"], ["Master"]])
 def test_two_spellings_are_not_two_roles(roles):
     with pytest.raises(ValueError, match="roles"):
         api.Host(name="a", address="10.0.0.1", roles=roles)

@@ -111,10 +111,10 @@ def _free_image_name(ref: str, images: Sequence[Mapping[str, Any]], used: Contai
 
 
 def _hosts(cluster: str, masters: list[Target], nodes: list[Target], before: Sequence[Mapping[str, Any]], ssh: Document) -> list[Document]:
-    _refuse_repeated(masters, nodes, ssh)
     hosts = [dict(host) for host in before]
-    shared = {address for address, count in Counter(t.address for t in (*masters, *nodes)).items() if count > 1}
+    shared = _shared_addresses([*masters, *nodes], ssh)
     for letter, listed, role, option in (("m", masters, Role.CONTROL_PLANE, "--masters"), ("w", nodes, Role.WORKER, "--nodes")):
+        _refuse_repeated(listed, ssh, option)
         for target in listed:
             address = target.address
             host = find_host(hosts, target, ssh, shared=address in shared)
@@ -124,16 +124,31 @@ def _hosts(cluster: str, masters: list[Target], nodes: list[Target], before: Seq
                     host["forwarded"] = True
                 hosts.append(host)
             elif role not in host["roles"]:
-                raise invalid_spec(
-                    f"reading {option}: {address} is already host {host['name']} with the role {', '.join(host['roles'])}",
-                    "to change a role, run `sealcluster edit`",
-                )
+                _add_role(host, role, target, ssh, option)
             _set_access(host, target, ssh)
     if not hosts:
         raise invalid_spec(
             "reading --masters: a new cluster needs at least one control-plane host", "pass its address, such as --masters 10.0.0.11"
         )
     return hosts
+
+
+def _add_role(host: Document, role: Role, target: Target, ssh: Document, option: str) -> None:
+    """Makes a control-plane host a worker too. Raises TerminalError for the reverse, which would reset the host."""
+    may_be_another_machine = bool(target.port) and target.port != _port(host.get("port"), ssh)
+    if role is not Role.WORKER or may_be_another_machine:
+        raise invalid_spec(
+            f"reading {option}: {target.address} is already host {host['name']} with the role {', '.join(host['roles'])}",
+            "to change a role, run `sealcluster edit`",
+        )
+    host["roles"] = [*host["roles"], str(role)]
+    print_message(f"note: the control-plane host {host['name']} ({target.address}) is in {option}, so it also takes ordinary pods")
+
+
+def _shared_addresses(listed: Sequence[Target], ssh: Document) -> set[str]:
+    """Returns the addresses that are listed with several ports, and so lead to several hosts."""
+    distinct = {(target.address, _port(target.port, ssh)) for target in listed}
+    return {address for address, count in Counter(address for address, _ in distinct).items() if count > 1}
 
 
 def find_host(hosts: Sequence[Document], target: Target, ssh: Document, *, shared: bool = False) -> Document | None:
@@ -148,15 +163,12 @@ def _port(own: int | None, ssh: Document) -> int:
     return own or int(ssh.get("port", 22))
 
 
-def _refuse_repeated(masters: list[Target], nodes: list[Target], ssh: Document) -> None:
+def _refuse_repeated(listed: list[Target], ssh: Document, option: str) -> None:
     """Different names may lead to the same address and port."""
-    first, second = (Counter((target.address, _port(target.port, ssh)) for target in listed) for listed in (masters, nodes))
-    if both := sorted({address for address, _ in first & second}):
-        raise invalid_spec(f"reading --masters and --nodes: both contain {', '.join(both)}")
-    for (address, port), count in (first + second).items():
+    for (address, port), count in Counter((target.address, _port(target.port, ssh)) for target in listed).items():
         if count > 1:
             raise invalid_spec(
-                f"reading {'--masters' if (address, port) in first else '--nodes'}: {count} hosts are at {address}, port {port}",
+                f"reading {option}: {count} hosts are at {address}, port {port}",
                 "name each host once, and check HostName and Port in ~/.ssh/config",
             )
 

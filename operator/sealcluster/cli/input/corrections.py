@@ -6,6 +6,7 @@ place when the cluster was last Ready, is never forgotten.
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -15,6 +16,7 @@ from sealcluster.api import Role, SealCluster
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.build_spec import build
+from sealcluster.cli.input.parsers import refuse_strays
 from sealcluster.cli.input.registries import settings_for
 from sealcluster.cli.input.versions import lacks_root, release_chooser, with_version
 from sealcluster.cli.options import ClusterOptions, RegistryOptions
@@ -45,6 +47,8 @@ def draft(context: Context, options: ClusterOptions, registries: RegistryOptions
     """Returns the manifest for the options of `run` or `gen`, and prints what it forgets."""
     records = Records(context.common.root, options.name)
     stored = records.last_applied()
+    if stored is None and not options.masters:
+        _refuse_without_masters(context, options, records)
     _refuse_incomplete(options, records, exists=stored is not None)
     state, version = context.environment.run(records.management.load_state()) if stored is not None else (None, None)
     settings = partial(settings_for, records, registries)
@@ -140,6 +144,35 @@ def _tell_forgotten(old: Document, new: Document) -> None:
         print_message(f"note: forgetting {', '.join(gone)} of the unfinished `run`: no host was changed for that")
 
 
+def _refuse_without_masters(context: Context, options: ClusterOptions, records: Records) -> None:
+    """Raises TerminalError for a new cluster without --masters. It proposes this machine unless something points to others."""
+    refuse_strays(options.images or (), options.nodes or ())
+    remedy = "pass an address, such as --masters 10.0.0.11"
+    names_other_machines = bool(options.nodes or options.bastion)
+    if others := ", ".join(name for name in cluster_names(records.root) if name != records.name):
+        remedy = f"to add {'images' if options.images else 'hosts'} to {others}, pass --name; for a new cluster, {remedy}"
+    elif not names_other_machines:
+        remedy += _proposal_of_this_machine(context, options)
+    raise invalid_spec(f"reading the arguments: there is no cluster {records.name}, and a new one needs --masters", remedy)
+
+
+def _proposal_of_this_machine(context: Context, options: ClusterOptions) -> str:
+    """Returns a further sentence with the command that makes this machine the only host; empty if it has no known address."""
+    machine = context.environment.this_machine()
+    if machine is None:
+        return ""
+    added = ["--masters", machine.address]
+    if options.user is None and machine.user != "root":
+        added += ["--user", machine.user]
+    proposal = ". To install Kubernetes on this machine, which must accept your SSH login,"
+    typed = context.typed
+    may_hold_secrets = bool(options.env or options.values) or any("@" in word for word in typed)
+    if may_hold_secrets:
+        return f"{proposal} add {shlex.join(added)}"
+    end = typed.index("--") if "--" in typed else len(typed)
+    return f"{proposal} run:\n    {shlex.join([context.program, *typed[:end], *added, *typed[end:]])}"
+
+
 def _refuse_incomplete(options: ClusterOptions, records: Records, *, exists: bool) -> None:
     additions = (options.masters, options.nodes, options.network, options.add_ons, options.values, options.self_managed)
     if options.images or (exists and any(additions)):
@@ -150,10 +183,7 @@ def _refuse_incomplete(options: ClusterOptions, records: Records, *, exists: boo
         return
     if exists:
         cause, remedy = "they name no IMAGE and no host", f"to resume, run `sealcluster retry {records.name}`"
-    elif options.masters:
+    else:
         cause = f"there is no cluster {records.name}, and they name no IMAGE"
         remedy = f"to add hosts to {others}, pass --name; to create {records.name}, add the image {KUBERNETES}"
-    else:
-        cause = f"there is no cluster {records.name}, and a new one needs --masters"
-        remedy = f"to add hosts to {others}, pass --name" if others else "pass an address, such as --masters 10.0.0.11"
     raise invalid_spec(f"reading the arguments: {cause}", remedy)

@@ -127,17 +127,19 @@ def _enforce_taints(registration: dict[str, Any], cluster: ClusterInputs, node: 
         registration["taints"] = []
         return
     if "taints" not in registration:
-        if control_plane and cluster.single_node:
+        runs_workloads = cluster.single_node or node.is_also_worker
+        if control_plane and runs_workloads:
             registration["taints"] = []
         elif node.taints:
-            registration["taints"] = _control_plane_taints(cluster.minor) if control_plane else []
+            registration["taints"] = control_plane_taints(cluster.minor) if control_plane else []
     if node.taints:
         own = [{"key": t.key, "effect": str(t.effect), **({"value": t.value} if t.value else {})} for t in node.taints]
         replaced = {(taint["key"], taint["effect"]) for taint in own}
         registration["taints"] = [t for t in registration["taints"] if (t.get("key"), t.get("effect")) not in replaced] + own
 
 
-def _control_plane_taints(minor: int) -> list[dict[str, str]]:
+def control_plane_taints(minor: int) -> list[dict[str, str]]:
+    """Return the taints that kubeadm gives a control-plane Node in this minor version."""
     keys = []
     if minor < 25:
         keys.append("node-role.kubernetes.io/master")

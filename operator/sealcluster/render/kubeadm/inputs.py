@@ -89,6 +89,8 @@ class NodeInputs:
     cri_socket: str = "unix:///run/containerd/containerd.sock"
     taints: tuple[Taint, ...] | None = ()
     """Taints in addition to those of the role. None: no taints at all (an empty list in spec.hosts)."""
+    is_also_worker: bool = False
+    """A control-plane host with the role worker, whose Node gets no control-plane taint."""
     ipv6: str = ""
     """Second address of the Node, with dual stack."""
     pin_name: bool = True

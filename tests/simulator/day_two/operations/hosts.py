@@ -27,6 +27,14 @@ async def remove_host(admin: Administrator) -> None:
         admin.apply()
 
 
+async def toggle_worker_role(admin: Administrator) -> None:
+    """Give the role worker to the control-plane hosts that lack it, and take it from the others."""
+    for host in admin.hosts:
+        if "control-plane" in host["roles"]:
+            host["roles"] = sorted(set(host["roles"]) ^ {"worker"})
+    admin.apply()
+
+
 async def guard_removals(admin: Administrator) -> None:
     """Make every removal of a host wait for a person from now on."""
     admin.spec["rollout"]["removalApproval"] = "Always"
@@ -64,7 +72,7 @@ async def shorten_hosts(admin: Administrator) -> None:
 async def maintenance(admin: Administrator) -> None:
     """Set a host aside instead of the last one. Validation refuses that for fewer than three control-plane hosts."""
     is_redundant = len(admin.control_plane()) >= 3
-    hosts = [host for host in admin.hosts if not host.get("maintenance") and (is_redundant or "worker" in host["roles"])]
+    hosts = [host for host in admin.hosts if not host.get("maintenance") and (is_redundant or "control-plane" not in host["roles"])]
     chosen = admin.rng.choice(hosts) if hosts else None
     for host in admin.hosts:
         host["maintenance"] = host is chosen

@@ -29,7 +29,7 @@ def _ask(admin: Administrator, verb: str, name: str) -> None:
 
 
 def _dispensable_host(admin: Administrator) -> str:
-    workers = [host["name"] for host in admin.hosts if "worker" in host["roles"]]
+    workers = [host["name"] for host in admin.hosts if "control-plane" not in host["roles"]]
     return str(admin.rng.choice(workers)) if workers and len(admin.control_plane()) < 3 else admin.any_host()
 
 
