@@ -19,6 +19,9 @@ spec:
   template:
     metadata:
       name: "cluster-{{.path.basename}}"
+      annotations:
+        # The API server compares, so that the CRD's defaults are no difference, and what a commit removes is one.
+        argocd.argoproj.io/compare-options: ServerSideDiff=true,IncludeMutationWebhook=true
     spec:
       project: default
       source:

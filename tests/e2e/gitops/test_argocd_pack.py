@@ -5,14 +5,16 @@ import json
 import pytest
 import yaml
 
+from labkit import full_specs
 from labkit.gitops_platform import PACK, example
 from labkit.plane import fresh_plane
 from labkit.product import wait_for
-from sealab.argocd import NAMESPACE, ArgoCD
+from sealab.argocd import NAMESPACE, QUICKEST, VERSION, ArgoCD
 from sealab.argocd.git import Repository
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 
+APPLICATIONS = f"/apis/argoproj.io/v1alpha1/namespaces/{NAMESPACE}/applications"
 FILE = "clusters/demo/sealcluster.yaml"
 LATER = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "later", "annotations": {"argocd.argoproj.io/sync-wave": "1"}}}
 WORKING = {"Reconciling": "True", "Stalled": "False", "Ready": "False"}
@@ -100,10 +102,10 @@ class Desk:
 
 
 @pytest.fixture
-def desk(tmp_path):
+def desk(tmp_path, request):
     with fresh_plane() as plane:
         plane.install(PACK.parents[1] / "crds", "/apis/sealcluster.io/v1alpha1/namespaces/default/sealclusters")
-        argocd = ArgoCD.install(plane)
+        argocd = ArgoCD.install(plane, getattr(request, "param", VERSION))
         plane.kubectl("-n", NAMESPACE, "patch", "configmap", "argocd-cm", "--patch-file", str(PACK / "argocd-cm.yaml"))
         argocd.start()
         yield Desk(plane, argocd, Repository.create(tmp_path / "repository"))
@@ -182,3 +184,62 @@ def test_pauses_stay_commits_wait_and_nothing_goes_by_accident(desk):
     desk.looked_again()
     assert "deletionTimestamp" not in desk.seal()["metadata"]
     assert desk.seen("configmap", "later", "clusters")
+
+
+@pytest.mark.parametrize("desk", [QUICKEST], indirect=True)
+def test_specs_with_every_field_stay_synced_and_what_a_commit_removes_goes(desk):
+    """Two more Applications follow the same files with fewer options. They show why the examples need each option."""
+    controls = {"no-options": "", "first-option": "ServerSideDiff=true"}
+    specs = {f"full-{number}": spec for number, spec in enumerate(full_specs.specs())}
+    for spec in specs.values():
+        spec["hosts"] = [*spec["hosts"], {"name": "w1", "address": "192.0.2.21", "roles": ["worker"]}]
+        spec["deletionPolicy"] = "Reset"
+
+    def commit(message):
+        clusters = {name: desk.cluster | {"metadata": {"name": name}, "spec": spec} for name, spec in specs.items()}
+        return desk.repository.commit(message, {f"clusters/demo/{name}.json": json.dumps(each) for name, each in clusters.items()})
+
+    def status(name):
+        return json.loads(desk.plane.request("GET", f"{APPLICATIONS}/{name}")[1]).get("status", {})
+
+    def until_synced(name, revision):
+        wanted = {"status": "Synced", "revision": revision}
+        desk.until(f"{name} to be {wanted}", lambda: wanted.items() <= status(name).get("sync", {}).items())
+
+    def operation(name):
+        return status(name).get("operationState", {})
+
+    def stored(namespace):
+        clusters = json.loads(desk.plane.kubectl("get", "sealclusters", "-n", namespace, "-o", "json").stdout)["items"]
+        return {(len(each["spec"]["hosts"]), "registries" in each["spec"], each["spec"]["deletionPolicy"]) for each in clusters}
+
+    revision = commit("every field")
+    desk.apply(example("application.yaml"))
+    for name, options in controls.items():
+        control = example("application.yaml")
+        control["metadata"] |= {"name": name, "annotations": {"argocd.argoproj.io/compare-options": options}}
+        control["spec"]["destination"]["namespace"] = name
+        desk.apply(control)
+    desk.until("a futile self-heal", lambda: operation("no-options").get("operation", {}).get("sync", {}).get("autoHealAttemptsCount"))
+    desk.patch("application", "no-options", NAMESPACE, {"spec": {"syncPolicy": {"automated": None}}})
+    until_synced("cluster-demo", revision)
+    until_synced("first-option", revision)
+    assert stored("clusters") == {(2, True, "Reset")}
+
+    # what the operator and the actions write is no difference
+    desk.patch("sealcluster", "full-0", "clusters", {"metadata": {"finalizers": ["sealcluster.io/test"]}, "spec": {"paused": True}})
+    desk.patch("sealcluster", "full-0", "clusters", {"status": {"observedGeneration": 2}}, "--subresource=status")
+    desk.looked_again()
+    until_synced("cluster-demo", revision)
+    began = operation("cluster-demo")["startedAt"]
+    desk.looked_again()
+    assert (desk.state()["sync"], operation("cluster-demo")["startedAt"]) == ("Synced", began)
+
+    for spec in specs.values():
+        del spec["hosts"][1], spec["registries"], spec["deletionPolicy"]
+    revision = commit("only removals")
+    until_synced("cluster-demo", revision)
+    assert stored("clusters") == {(1, False, "Retain")}
+    assert desk.seen("sealcluster", "full-0", "clusters")["spec"]["paused"] is True
+    until_synced("first-option", revision)
+    assert stored("first-option") == {(2, True, "Reset")}, "this Argo CD notices removals without IncludeMutationWebhook"

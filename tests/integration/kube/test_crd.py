@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 import yaml
 
+from labkit import full_specs
 from labkit.crds import COLLECTION, send
 from labkit.manifests import BAD, EXAMPLES, ROOT, manifest
 from sealab.plane import Plane
@@ -43,6 +44,12 @@ def test_example_is_accepted(seal_plane: Plane, path: Any) -> None:
     seal_plane.kubectl("create", "namespace", example["metadata"]["namespace"], check=False)
     status, answer = send(seal_plane, "POST", f"{collection}?dryRun=All", example)
     assert status == 201, answer
+
+
+def test_specs_with_every_field_are_accepted(seal_plane: Plane) -> None:
+    for spec in full_specs.specs():
+        status, answer = send(seal_plane, "POST", f"{COLLECTION}?dryRun=All", manifest() | {"spec": spec})
+        assert status == 201, answer
 
 
 @pytest.mark.parametrize("entry", BAD, ids=lambda entry: entry["name"])

@@ -9,8 +9,9 @@ from typing import Any
 import pytest
 import yaml
 
-from labkit import argocd
+from labkit import argocd, full_specs
 from labkit.manifests import ROOT, manifest
+from sealcluster.api import SealClusterSpec
 from sealcluster.kube.management import KUBECONFIG_KEY
 
 PACK = ROOT / "examples" / "argocd"
@@ -96,3 +97,21 @@ def test_a_commit_that_mends_a_cluster_is_taken_by_the_next_retry() -> None:
     assert retry["limit"] == -1, "a cluster that heals later still gets its later waves"
     assert retry["backoff"]["maxDuration"] == "1m"
     assert clusters["spec"]["template"]["spec"]["syncPolicy"] == policy
+
+
+def test_whatever_applies_on_the_server_also_compares_there() -> None:
+    (application,) = documents(PACK / "application.yaml")
+    key = "argocd.argoproj.io/compare-options"
+    annotation = f"{key}: {application['metadata']['annotations'][key]}"
+    texts = {path: path.read_text() for path in (*ROOT.glob("examples/**/*.yaml"), *ROOT.glob("docs/*.md"))}
+    assert [path for path, text in texts.items() if "ServerSideApply=true" in text and annotation not in text] == []
+
+
+def test_the_full_specs_are_valid_and_use_every_field_of_the_crd() -> None:
+    specs = full_specs.specs()
+    for spec in specs:
+        SealClusterSpec.model_validate(spec)  # if a new field fails here, give it a value in full_specs.VALUES
+    assert list(full_specs.unused(full_specs.schema(), specs)) == []
+    for spec in specs:
+        spec["hosts"][0]["bmc"].pop("port", None)
+    assert list(full_specs.unused(full_specs.schema(), specs)) == [".hosts[].bmc.port"]
