@@ -7,6 +7,8 @@ import re
 from pathlib import Path
 from typing import BinaryIO
 
+from sealcluster.readers import der
+
 MAX_BYTES = 4 << 20
 BYTE_ORDER_MARK = "\ufeff"
 _ENCODINGS = (
@@ -33,6 +35,8 @@ def read_from(file: BinaryIO) -> str:
     data = file.read(MAX_BYTES + 1)
     if len(data) > MAX_BYTES:
         raise ValueError(f"it is longer than {MAX_BYTES >> 20} MiB")
+    if conversion := der.how_to_convert(data):
+        raise ValueError(conversion)
     mark, encoding = next((known for known in _ENCODINGS if data.startswith(known[0])), (b"", "utf-8"))
     if mark and data == mark:
         raise ValueError("it is not a text file")

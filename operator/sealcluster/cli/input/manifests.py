@@ -20,7 +20,7 @@ from sealcluster.cli.input.variables import overridden_variables
 from sealcluster.core.api_server_files import check_text
 from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.identity import IDENTITY
-from sealcluster.readers import helm_differences, yaml_edit
+from sealcluster.readers import der, helm_differences, yaml_edit
 from sealcluster.render.kubeadm.value_types import unknown_fields
 
 ReferencedData = Mapping[tuple[str, str], Mapping[str, str]]
@@ -180,14 +180,16 @@ def _data(document: Mapping[str, Any], source: str) -> dict[str, str]:
             f"reading {source}: {unknown[0]} is not a field of a {document['kind']}",
             f"put plain text under {plain}, and check the indentation",
         )
-    try:
-        decoded = {
-            key: base64.b64decode("".join(value.split()), validate=True).decode()
-            for key, value in _texts(document, encoded, source).items()
-        }
-    except ValueError:
-        # The decoder's own message would quote the value, which may be secret.
-        raise invalid_spec(f"reading {source}: its {encoded} is not base64-encoded text", f"put plain text under {plain}") from None
+    decoded = {}
+    for key, value in _texts(document, encoded, source).items():
+        content = b""
+        try:
+            content = base64.b64decode("".join(value.split()), validate=True)
+            decoded[key] = content.decode()
+        except ValueError:
+            # The decoder's own message would quote the value, which may be secret.
+            remedy = der.how_to_convert(content) or f"put plain text under {plain}"
+            raise invalid_spec(f"reading {source}: its {encoded} is not base64-encoded text", remedy) from None
     data = decoded | _texts(document, plain, source)
     if document["kind"] == "Secret" and IDENTITY in data:
         raise invalid_spec(f"reading {source}: a manifest cannot name local files", f"remove the key {IDENTITY}, and pass --key FILE")

@@ -1,0 +1,60 @@
+"""Wherever a certificate or key arrives in a binary format, the error has a command with which the real openssl makes PEM of it."""
+
+import base64
+import re
+import subprocess
+
+import pytest
+
+from sealcluster.cli.environment import image_settings
+from sealcluster.cli.input import manifests
+from sealcluster.cli.state.settings import Settings
+from sealcluster.core.errors import TerminalError
+from sealcluster.kube import secret_data
+from sealcluster.wiring import read_certificates
+
+EXPORTS = {
+    "ca.cer": ("x509 -in ca.pem -outform der", "ca.pem"),
+    "ca.p7b": ("crl2pkcs7 -nocrl -certfile ca.pem -outform der", "ca.pem"),
+    "ca.pfx": ("pkcs12 -export -in ca.pem -inkey key.pem -passout pass:", "ca.pem"),
+    "key.der": ("pkey -in key.pem -outform der", "key.pem"),
+}
+"""By file, the arguments of openssl that export it, and the PEM file that it stands for."""
+
+
+def as_option(file):
+    return image_settings(file.parent, Settings(registry_ca=str(file))).extra_ca
+
+
+def in_secret(file):
+    return secret_data.text_of({"ca.crt": file.read_bytes()}, "ca.crt", "Secret ca")
+
+
+def in_manifest(file):
+    return manifests._data({"kind": "Secret", "data": {"ca.crt": base64.b64encode(file.read_bytes()).decode()}}, "Secret ca")["ca.crt"]
+
+
+def run(command, folder):
+    """Run a command without a terminal, and answer its question for a password with an empty one."""
+    subprocess.run(command.split(), cwd=folder, input=b"\n", capture_output=True, start_new_session=True, check=True)
+
+
+@pytest.fixture(scope="module", params=["ed25519", "rsa:2048"])
+def folder(request, tmp_path_factory):
+    made = tmp_path_factory.mktemp("exports")
+    run(f"openssl req -x509 -newkey {request.param} -nodes -keyout key.pem -out ca.pem -subj /CN=company", made)
+    for name, (arguments, _) in EXPORTS.items():
+        run(f"openssl {arguments} -out {name}", made)
+    return made
+
+
+@pytest.mark.parametrize("name", EXPORTS)
+@pytest.mark.parametrize("read", [as_option, read_certificates, in_secret, in_manifest])
+def test_the_command_in_the_error_gives_a_file_that_is_taken(folder, read, name):
+    with pytest.raises(TerminalError) as refused:
+        read(folder / name)
+    (command,) = re.findall(r"convert it to PEM: (.*FILE\.pem)", f"{refused.value.message}\n{refused.value.remedy}")
+    run(command.replace("FILE", name), folder)
+    converted = read(folder / f"{name}.pem")
+    assert read(folder / EXPORTS[name][1]) in converted
+    assert converted.count("-----BEGIN") == 1, "a key must not get among the certificates"
