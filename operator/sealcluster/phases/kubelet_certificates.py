@@ -84,7 +84,7 @@ class KubeletCertificates(Phase):
     def _approval(self, view: ClusterView, host: HostView, request: ServingRequest) -> Action:
         """Plan the answer to a request. One for other names waits until the kubelet has updated its Node."""
         waiting_for = None
-        if not _asks_for_own_names(host, request) and not _has_updated_node(view, host):
+        if not _asks_for_own_names(view, host, request) and not _has_updated_node(view, host):
             waiting_for = waits.for_health("its kubelet to report its addresses", host.name)
         why = "its kubelet asks for it"
         return Action(self.name, APPROVE, host.name, why=why, waiting_for=waiting_for, parallel=self.name)
@@ -120,8 +120,8 @@ class KubeletCertificates(Phase):
             from_host = [request for request in requests if request.node == host.name]
             decidable = [request for request in from_host if _can_decide(view, host, request)]
             for request in decidable:
-                await workload.decide(request, approve=_asks_for_own_names(host, request))
-            if any(_asks_for_own_names(host, request) for request in decidable):
+                await workload.decide(request, approve=_asks_for_own_names(view, host, request))
+            if any(_asks_for_own_names(view, host, request) for request in decidable):
                 return
             await context.clock.sleep(1)
             requests = await workload.serving_requests()
@@ -143,12 +143,30 @@ def _why_replace(view: ClusterView, host: HostView) -> str | None:
 
 def _can_decide(view: ClusterView, host: HostView, request: ServingRequest) -> bool:
     """Return whether the request can be approved or denied without a person."""
-    return _asks_for_own_names(host, request) or _is_outdated(view, host, request)
+    return _asks_for_own_names(view, host, request) or _is_outdated(view, host, request)
 
 
-def _asks_for_own_names(host: HostView, request: ServingRequest) -> bool:
+def _asks_for_own_names(view: ClusterView, host: HostView, request: ServingRequest) -> bool:
     """Return whether the requested certificate would be valid for this host only."""
-    return bool(request.names) and request.names <= {host.name, host.node_ip, host.node_ipv6}
+    further = request.names - {host.name, host.node_ip, host.node_ipv6}
+    if further == {host.address}:  # a cloud controller manager adds the public address to the Node
+        return _has_ssh_address_alone(view, host)
+    return bool(request.names) and not further
+
+
+def _has_ssh_address_alone(view: ClusterView, host: HostView) -> bool:
+    """Return whether the spec gives the host's address for SSH to nothing else that a certificate would let it pose as.
+
+    The addresses that the host or its Node reports do not count, because root on the host can choose them.
+    """
+    if host.spec is None or host.spec.forwarded:
+        return False
+    spec = view.spec
+    taken = {name for other in view.hosts.values() if other.name != host.name for name in (other.name, other.address, other.node_ip)}
+    taken |= {spec.endpoint.domain, spec.endpoint.address or "", spec.endpoint.vip, spec.registry.domain}
+    if not host.is_control_plane:
+        taken |= set(spec.certificates.extra_sans)
+    return host.address not in taken
 
 
 def _is_outdated(view: ClusterView, host: HostView, request: ServingRequest) -> bool:

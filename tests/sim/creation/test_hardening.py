@@ -10,6 +10,7 @@ import yaml
 from sealcluster.pki.encryption import with_key
 from sealcluster.status.clusterfile import clusterfile
 from simulator import clock, invariants, scenarios, specs
+from simulator.model.machine import Machine
 from simulator.release_records import restore
 from simulator.simulation import Simulation
 
@@ -81,6 +82,26 @@ def test_a_kubelet_gets_no_certificate_for_another_machine():
         kube(sim).serving_requests.pop(name)
         await sim.until(scenarios.ready, 60)
         assert kube(sim).serving["w1"] == {"w1", specs.address(2)}
+        return sim
+
+    told(scenario)
+
+
+def test_a_kubelet_gets_a_certificate_for_the_public_address_that_a_cloud_controller_adds_to_its_node():
+    public, private = "198.51.100.21", specs.address(21)
+    flags = {"nodeRegistration": {"kubeletExtraArgs": [{"name": "cloud-provider", "value": "external"}]}}
+
+    async def scenario():
+        sim = Simulation(1)
+        sim.model.add(Machine("w1", private), public)
+        hosts = [specs.host("m1", 1, "control-plane"), {"name": "w1", "address": public, "nodeIP": private, "roles": ["worker"]}]
+        sim.submit(specs.spec(hosts=hosts, kubeadm={"init": flags, "join": flags}))
+        sim.start()
+        await sim.until(scenarios.ready, scenarios.PATIENCE)
+        assert kube(sim).serving["w1"] == {"w1", private}
+        kube(sim).nodes["w1"].addresses |= {public}
+        kube(sim).request_serving_certificate("w1", kube(sim).nodes["w1"].addresses)
+        await sim.until(lambda report: report.ready and public in kube(sim).serving["w1"], 900)
         return sim
 
     told(scenario)
