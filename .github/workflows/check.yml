@@ -40,7 +40,7 @@ jobs:
       - name: Install what tests need and do not fetch themselves
         if: matrix.target == 'test-integration'
         run: |
-          apt-get install --yes --no-install-recommends iproute2 systemd
+          apt-get install --yes --no-install-recommends dbus iproute2 kmod systemd
           go install github.com/sigstore/cosign/v3/cmd/cosign@v3.0.4
       - name: Let root read the checkout
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"

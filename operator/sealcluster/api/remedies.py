@@ -83,6 +83,8 @@ LOSS = Remedy("the annotation sealcluster.io/acknowledge-lost:", "--acknowledge-
 IN_LAST_FAILURE = Remedy("in status.lastFailure", "with `sealcluster logs`")
 IN_MIRROR_SETTING = Remedy("in the operator's setting SEALCLUSTER_MIRROR", "with --mirror URL")
 IN_INSECURE_SETTING = Remedy("in the operator's settings", "with --insecure-registry HOST:PORT")
+NEW_MACHINE_ID = "rm -f /var/lib/dbus/machine-id && tr -d - </proc/sys/kernel/random/uuid >/etc/machine-id"
+"""The command for a clone. systemd-machine-id-setup would take the same ID again, from D-Bus' copy or from the VM's UUID."""
 TO_EXTRA_AUTHORITIES = Remedy("to the operator's extra CA certificates", "with --registry-ca FILE")
 
 IMAGES = with_flag("spec.images", "IMAGE of run")

@@ -212,6 +212,8 @@ class HostFacts:
     ipvs: bool = False
     """True if the kernel supports IPVS."""
     modules_missing: frozenset[str] = frozenset()
+    modules_forbidden: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """By kernel module, what keeps it from loading: lines of modprobe's configuration as ``FILE:LINE``, or names of settings."""
     tools_missing: frozenset[str] = frozenset()
     read_only: frozenset[str] = frozenset()
     """Those of the requested directories that cannot be written or created."""
@@ -239,6 +241,8 @@ class HostFacts:
     swap_mib: int = 0
     noexec: tuple[str, ...] = ()
     """Directories for the cluster's programs that are on a file system mounted with noexec."""
+    noexec_data: tuple[str, ...] = ()
+    """The same for the data directories of the kubelet and containerd, from which only some pods run programs."""
     occupied: tuple[str, ...] = ()
     """One entry of each data directory (etcd's, containerd's, a disk for the kubelet) that is not empty."""
     dns_before_hosts_file: bool = False

@@ -45,6 +45,12 @@ class Needs:
 OUR_PATHS = frozenset(("/etc/kubernetes", "/etc/systemd/system", "/var/lib/kubelet", "/var/lib/sealcluster", "/var/lib/sealos"))
 """SealCluster and kubeadm write there, whatever the image is."""
 
+POD_DATA = {
+    "/var/lib/kubelet": "pods cannot run binaries from an emptyDir, as those of CloudNativePG and KubeVirt do",
+    "/var/lib/containerd": "no container starts with the snapshotter native",
+}
+"""The directories with the files of pods, and what follows if one is mounted with noexec."""
+
 USUAL_COMMANDS = (
     "awk bash base64 chmod cmp conntrack cp cut df find flock grep gzip head ip iptables kill ln losetup mkdir mkfifo modprobe mount"
     " mv nproc nsenter readlink rm sed setsid sha256sum sleep sync systemctl systemd-run tail tar tr umount uname xargs"

@@ -11,7 +11,7 @@ from sealcluster.api.hosts import MAX_KUBELET_SETTINGS
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.facts import HostFacts, ManagedFile
 from sealcluster.core.images import VERSION
-from sealcluster.core.needs import USUAL
+from sealcluster.core.needs import POD_DATA, USUAL
 from sealcluster.core.objects import printable
 from sealcluster.core.ops import Value
 from sealcluster.core.paths import API_SERVER_FILES
@@ -44,6 +44,7 @@ POD_WAIT = 17
 MAX_NAME = 253
 MAX_WORD = 64
 MAX_LINE = 300
+MAX_OBSTACLES = 10
 MAX_LEFTOVERS = 100
 """Upper limits (characters, entries) for values that a host reports. They end up in status and messages, and a host must not inflate those."""
 
@@ -101,6 +102,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
     addresses = linux.addresses(lines("addresses"))
     needs = USUAL | query.needs
     has_shared_serial = word("chassis_type") in _SHARED_CHASSIS and word("product_serial") == word("chassis_serial")
+    noexec, noexec_data = _noexec(lines("noexec"))
     facts = HostFacts(
         machine_id=_NOT_IN_IDS.sub("_", word("machine-id")),
         hostname=word("hostname", MAX_NAME),
@@ -115,6 +117,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         systemd=linux.systemd_version(texts.get("systemd", "")),
         ipvs="ipvs" in raw,
         modules_missing=needs.modules.intersection(lines("modules")),
+        modules_forbidden=_forbidden_modules(needs.modules, lines),
         tools_missing=needs.commands.intersection(lines("tools")),
         read_only=needs.paths.intersection(lines("read-only")),
         asked=query.needs,
@@ -130,7 +133,8 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         routes=linux.routes(lines("routes"), [*lines("route-tables"), *lines("routes-ipv6")]),
         default_routes=linux.default_routes(lines("routes"), lines("route-tables")),
         swap_mib=linux.integer(texts.get("swap", "")) // 1024,
-        noexec=tuple(printable(line, MAX_LINE) for line in lines("noexec")[:MAX_LEFTOVERS]),
+        noexec=noexec,
+        noexec_data=noexec_data,
         occupied=tuple(printable(line, MAX_LINE) for line in lines("occupied")[:MAX_LEFTOVERS]),
         dns_before_hosts_file=linux.dns_before_hosts_file(texts.get("name-sources", "")),
         listening=linux.ports([line.removesuffix("+") for line in lines("listening")]),
@@ -191,6 +195,18 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         snapshots=host_records.snapshots(lines("snapshots")),
     )
     return with_test_results(facts, lines, query)
+
+
+def _forbidden_modules(modules: frozenset[str], lines: Callable[[str], list[str]]) -> dict[str, tuple[str, ...]]:
+    """Return the obstacles of those of the modules that have some."""
+    reported = {module: lines(f"module-obstacles {module}")[:MAX_OBSTACLES] for module in modules}
+    return {module: tuple(printable(line, MAX_LINE) for line in found) for module, found in reported.items() if found}
+
+
+def _noexec(lines: list[str]) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Split the directories with noexec into those of the cluster's programs and those of the pods' files."""
+    of_programs = tuple(printable(line, MAX_LINE) for line in lines[:MAX_LEFTOVERS] if line not in POD_DATA)
+    return of_programs, tuple(directory for directory in POD_DATA if directory in lines)
 
 
 def _quoted(line: str, limit: int) -> str:

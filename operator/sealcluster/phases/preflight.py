@@ -4,7 +4,6 @@ A host that fails is left out; the others go on.
 """
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core.host_view import HostView
 from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
@@ -29,10 +28,6 @@ class Preflight(Phase):
         failed = [check for check in preflight(view) if check.blocks]
         prepared = being_prepared(view, failed)
         problems = [self._problem(check) for check in failed if _is_reported(view, check, prepared)]
-        for host in view.hosts.values():
-            other = _same_machine_in_spec(view, host)
-            if other is not None:
-                problems.append(self._duplicate_machine(host, other))
         left_out = excluded(failed, (host.name for host in view.desired))
         passed = sum(1 for host in view.desired if host.facts is not None and host.name not in left_out)
         actions = self._preparations(view, failed, prepared)
@@ -64,11 +59,6 @@ class Preflight(Phase):
                 actions.append(Action(self.name, INSTALL, name, why="preflight found them missing", subject=packages))
         return tuple(actions)
 
-    def _duplicate_machine(self, host: HostView, other: HostView) -> Problem:
-        """Return the problem of a host whose machine is already in the cluster under another name."""
-        text = f"{host.name}: the machine at {host.address} is already host {other.name}"
-        return Problem(Reason.DUPLICATE_MACHINE_ID, text, host.name, self.name, excludes=True)
-
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Install the packages. `ASK` needs no work here, because a host is observed after every action."""
         if action.type is INSTALL:
@@ -85,17 +75,3 @@ def _is_reported(view: ClusterView, check: Check, prepared: frozenset[str]) -> b
     if not all(view.joined(host) for host in concerned):
         return True
     return check.reason in (Reason.HOST_OF_ANOTHER_CLUSTER, Reason.HOST_IDENTITY_CHANGED)
-
-
-def _same_machine_in_spec(view: ClusterView, host: HostView) -> HostView | None:
-    """Return the other host of the spec as which this machine is claimed. None if there is none, or it is leaving."""
-    if host.facts is None or host.spec is None:
-        return None
-    owner = host.facts.owner
-    if owner is None or owner.cluster_id != view.state.cluster_id:
-        return None
-    other = view.hosts.get(owner.name)
-    if other is None or other.name == host.name:
-        return None
-    stays = other.entry is not None and other.spec is not None and not other.leaving
-    return other if stays else None

@@ -11,6 +11,7 @@ from sealcluster.api.remedies import (
     KNOWN_HOSTS,
     LOGIN_SECRET,
     LOSS,
+    NEW_MACHINE_ID,
     RETRY,
     SUDO_SECRET,
     Remedy,
@@ -211,8 +212,9 @@ PREPARATION: Mapping[Reason, Entry] = {
     Reason.DUPLICATE_MACHINE_ID: for_cluster(
         C.PREFLIGHT_PASSED,
         TERMINAL,
-        "Two hosts have the same /etc/machine-id. Either they are clones of one disk, or one machine is listed twice.",
-        "On a clone, run rm /etc/machine-id && systemd-machine-id-setup, then reboot.",
+        "Two hosts have the same /etc/machine-id or installation. Either they are clones of one disk, or one machine is listed twice.",
+        "List each machine once. Reinstall a clone of a host that has joined. "
+        f"On any other clone, run `{NEW_MACHINE_ID}` as root, then reboot.",
     ),
     Reason.HOST_OF_ANOTHER_CLUSTER: for_host(
         C.PREFLIGHT_PASSED,

@@ -12,7 +12,7 @@ import statistics
 from collections.abc import Callable, Iterable, Iterator
 
 from sealcluster.api.conditions import Reason
-from sealcluster.api.remedies import KUBEADM_KUBELET, LOSS, worded
+from sealcluster.api.remedies import KUBEADM_KUBELET, LOSS, NEW_MACHINE_ID, worded
 from sealcluster.api.scalars import MAX_NAME_IN_CERTIFICATE
 from sealcluster.core.facts import HostFacts, Owner
 from sealcluster.core.host_view import HostView
@@ -81,15 +81,16 @@ def _check_across_hosts(view: ClusterView, observed: Observed) -> Iterator[Check
         "hostname",
         Reason.DUPLICATE_HOSTNAME,
         lambda facts: facts.hostname,
-        "give every host its own hostname (hostnamectl)",
+        "give every host its own hostname: hostnamectl set-hostname NAME",
     )
     yield from _check_unique(
         observed,
         "machine-id",
         Reason.DUPLICATE_MACHINE_ID,
         lambda facts: facts.machine_id,
-        "machines cloned from one image share it: rm /etc/machine-id && systemd-machine-id-setup, then reboot",
+        f"list each machine once. On each clone that is not in the cluster yet, run as root: {NEW_MACHINE_ID}, then reboot",
     )
+    yield from _check_unique_installations(view)
     yield from _check_unique_node_addresses(observed)
     yield from _check_clocks(view, observed)
     count = len(view.control_plane)
@@ -131,6 +132,41 @@ def _check_unique(
             message=message,
             remedy=remedy,
         )
+
+
+def _check_unique_installations(view: ClusterView) -> Iterator[Check]:
+    """Find hosts that have the installation of another one. They are not among the desired hosts, so no other check sees them.
+
+    Cleaning in place is not offered: on the clone of a control-plane host, kubeadm reset removes the original's etcd member.
+    Leaving the spec drops the recorded host key, which a reinstallation changes.
+    """
+    for host in view.hosts.values():
+        other = _same_machine_in_spec(view, host)
+        if other is not None:
+            yield Check(
+                host.name,
+                "installation-unique",
+                ok=False,
+                reason=Reason.DUPLICATE_MACHINE_ID,
+                value=other.name,
+                message=f"the machine at {host.address} is already host {other.name}, or a clone of it",
+                remedy=f"remove {host.name} from the spec. A clone acts as {other.name}, also with a new machine ID: "
+                "power it off, reinstall its operating system, and only then add it again",
+            )
+
+
+def _same_machine_in_spec(view: ClusterView, host: HostView) -> HostView | None:
+    """Return the other host of the spec as which this machine is claimed. None if there is none, or it is leaving."""
+    if host.facts is None or host.spec is None:
+        return None
+    owner = host.facts.owner
+    if owner is None or owner.cluster_id != view.state.cluster_id:
+        return None
+    other = view.hosts.get(owner.name)
+    if other is None or other.name == host.name:
+        return None
+    stays = other.entry is not None and other.spec is not None and not other.leaving
+    return other if stays else None
 
 
 def _check_unique_node_addresses(observed: Observed) -> Iterator[Check]:
@@ -218,7 +254,7 @@ def _check_owner(view: ClusterView, host: HostView, facts: HostFacts) -> Iterato
         reason=Reason.HOST_OF_ANOTHER_CLUSTER,
         value=facts.owner.cluster_id if facts.owner else "",
         message="the host belongs to another SealCluster" if is_taken else "the host belongs to no other cluster",
-        remedy="remove it from the other cluster first, or choose another machine",
+        remedy="remove it from the other cluster first, or choose another machine. If it is a clone of such a host, reinstall it",
     )
 
 
@@ -359,15 +395,15 @@ def _check_leftovers(view: ClusterView, host: HostView, facts: HostFacts) -> Ite
     """Check that no other installation has left anything on an unclaimed host."""
     if host.claimed:
         return
-    shown = ", ".join(facts.leftovers[:5])
     yield Check(
         host.name,
         "leftovers",
         ok=not facts.leftovers,
         reason=Reason.LEFTOVERS_FOUND,
-        value=shown,
-        message=f"another installation left {shown}",
-        remedy="clean the host (kubeadm reset, remove what is named) or reinstall it",
+        value=", ".join(facts.leftovers[:5]),
+        # A control plane leaves a dozen files, and kubeadm reset keeps the last ones.
+        message=f"another installation left {', '.join(facts.leftovers[:20])}",
+        remedy="clean the host (kubeadm reset, uninstall its packages, remove what is named) or reinstall it",
     )
 
 

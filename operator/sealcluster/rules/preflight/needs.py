@@ -10,6 +10,7 @@ from sealcluster.api.remedies import KUBEADM_KUBELET, worded
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
+from sealcluster.core.needs import POD_DATA
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
 from sealcluster.rules.host_removal import ours
@@ -94,6 +95,7 @@ def _check_kubelet_settings(view: ClusterView, host: HostView, facts: HostFacts)
 
 def _check_noexec(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
     """Check that programs can run from the directories that the cluster uses."""
+    remedy = "remove noexec from that mount in /etc/fstab and remount it, or mount another file system there"
     if facts.noexec:
         directories = ", ".join(facts.noexec)
         yield Check(
@@ -102,7 +104,17 @@ def _check_noexec(view: ClusterView, host: HostView, facts: HostFacts) -> Iterat
             ok=False,
             value=" ".join(facts.noexec),
             message=f"binaries cannot run from {directories}: the file system is mounted with noexec",
-            remedy="remove noexec from that mount in /etc/fstab and remount it, or mount another file system there",
+            remedy=remedy,
+        )
+    if facts.noexec_data:
+        yield Check(
+            host.name,
+            "noexec-data",
+            ok=False,
+            level=WARNING,
+            value=" ".join(facts.noexec_data),
+            message="; ".join(f"{directory} is mounted with noexec, so {POD_DATA[directory]}" for directory in facts.noexec_data),
+            remedy=remedy,
         )
 
 

@@ -23,6 +23,12 @@ KUBELET_CONTROLLERS = {
     2: frozenset(("cpu", "cpuset", "memory", "pids")),
 }
 """The cgroup controllers that the kubelet needs, by version of the cgroup hierarchy."""
+_HOW_TO_ALLOW = {
+    "kernel.modules_disabled": "remove the sysctl kernel.modules_disabled from the host's configuration and reboot",
+    "module_blacklist": "boot without the kernel parameter module_blacklist",
+    "modprobe.d": "remove the install rule that `modprobe --showconfig` has for each of them",
+}
+"""The remedy for each obstacle to a kernel module that is no line of a file."""
 
 
 def _check_fully_observed(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
@@ -75,6 +81,24 @@ def _check_kernel_modules(view: ClusterView, host: HostView, facts: HostFacts) -
         value=" ".join(missing),
         message=f"kernel modules not found: {', '.join(missing)}",
         remedy=how_to_get_modules(facts, needed=bool(needed)),
+    )
+
+
+def _check_forbidden_modules(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that the host's hardening lets the kernel modules load. No package helps here, so they do not count as missing."""
+    if not facts.modules_forbidden:
+        return
+    modules = sorted(facts.modules_forbidden)
+    needed = declared(view.desired_images(host), MODULES).intersection(modules)
+    obstacles = sorted({obstacle for module in modules for obstacle in facts.modules_forbidden[module]})
+    yield Check(
+        host.name,
+        "kernel-modules-forbidden",
+        ok=False,
+        level=ERROR if needed else WARNING,
+        value=" ".join(modules),
+        message=f"the host forbids loading kernel modules: {', '.join(modules)}",
+        remedy=", and ".join(_HOW_TO_ALLOW.get(obstacle, f"comment out the line {obstacle}") for obstacle in obstacles),
     )
 
 
@@ -142,6 +166,7 @@ def _check_writable_paths(view: ClusterView, host: HostView, facts: HostFacts) -
 
 SYSTEM_CHECKS = (
     _check_kernel_modules,
+    _check_forbidden_modules,
     _check_fully_observed,
     _check_declarations,
     _check_cgroup_controllers,

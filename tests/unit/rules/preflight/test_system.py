@@ -201,3 +201,11 @@ def test_the_manual_names_the_replacement_of_every_check_that_is_switched_off():
     manual = (Path(__file__).parents[4] / "docs/design/hosts.md").read_text().partition("that are skipped")[2]
     assert "SystemVerification" in ignored
     assert {name for name in ignored if f"`{name}`" not in manual} == set()
+
+
+def test_a_forbidden_module_keeps_a_host_out_only_if_an_image_needs_it_and_gets_no_package():
+    hardened = {"modules_forbidden": {"br_netfilter": ("/etc/modprobe.d/cis.conf:3",)}, **ROCKY}
+    assert not failed(**hardened)["kernel-modules-forbidden"].blocks
+    assert failed(NETFILTER, **hardened)["kernel-modules-forbidden"].blocks
+    needing = cluster(NETFILTER, **hardened)
+    assert installations(needing, preflight(needing)) == {}

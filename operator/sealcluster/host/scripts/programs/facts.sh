@@ -5,7 +5,7 @@
 # Inputs: STATIC_PODS PROXIES REGISTRY WANT_POD POD_WAIT
 # Uses: image_content
 # Inputs: IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
-# Uses: next_boot
+# Uses: next_boot forbidden_modules
 # Inputs: WANT_NEXT_BOOT
 section date
 date +%s.%N
@@ -355,6 +355,7 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 	printf '%s\n' "$release"
 	index=$R/lib/modules/$release/modules
 	section modules
+	unloaded=''
 	for module in $MODULES; do
 		[ -d "$R/sys/module/$module" ] && continue
 		case $module in
@@ -365,10 +366,14 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 		*) [ -e "$index.dep" ] || continue ;;
 		esac
 		if command -v modprobe >/dev/null 2>&1; then
-			modprobe -n -q "$module" 2>/dev/null
+			modprobe -n -q "$module" 2>/dev/null && unloaded="$unloaded $module"
 		else
 			grep -q -s "/$(printf '%s' "$module" | tr _- ..)\\.ko" "$index.dep" "$index.builtin"
 		fi || printf '%s\n' "$module"
+	done
+	for module in $unloaded; do
+		section module-obstacles "$module"
+		module_obstacles "$module" 2>/dev/null
 	done
 	if [ -e "$R/sys/fs/cgroup/cgroup.controllers" ]; then
 		show controllers "$R/sys/fs/cgroup/cgroup.controllers"
@@ -404,7 +409,7 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 	section name-sources
 	sed -n 's/#.*//; s/^ *hosts: *//p' "$R/etc/nsswitch.conf" 2>/dev/null
 	section noexec
-	for directory in /var/lib/sealos /var/lib/sealcluster /opt/cni/bin /usr/bin; do
+	for directory in /var/lib/sealos /var/lib/sealcluster /opt/cni/bin /usr/bin /var/lib/kubelet /var/lib/containerd; do
 		real=$(readlink -m "$R$directory")/ awk '{ point = $2 == "/" ? "/" : $2 "/" }
 			index(ENVIRON["real"], point) == 1 && length(point) >= longest { longest = length(point); options = $4 }
 			END { exit options !~ /(^|,)noexec(,|$)/ }' /proc/mounts && printf '%s\n' "$directory"

@@ -1,0 +1,243 @@
+"""Each test spoils a host, does what preflight says with the real programs, and lets preflight look again.
+
+Commands and paths come from the report. Where it has only words, the test quotes those that it follows.
+"""
+
+import ast
+import re
+import shutil
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from sealab.gobuild import binary
+from sealcluster.core.ports import FactsQuery
+from sealcluster.rules.preflight import checks
+from sshkit.private_host import MACHINE_ID, private_host
+from sshkit.sandbox import wait_for
+from unit.core import views
+
+NOT_RUN_HERE = {
+    "needs other hardware": "arch cpu memory systemd",
+    "changes the kernel, which the host shares": "cgroup cgroup-controllers clock clock-signer kernel kernel-modules namespaces swap",
+    "installs packages, as in test_install_packages.py": "kubeadm-tools tools",
+    "edits the spec or an image": "address address-unique control-plane-address control-plane-odd declarations kubelet-settings "
+    "load-balancer-image name",
+    "needs a cluster, and is simulated": "installation-unique owner reach",
+}
+"""The checks without a test in this file, by what their remedy does."""
+
+MODULES = """
+folder=/lib/modules/$(uname -r)
+mkdir -p $folder
+mount -t tmpfs tmpfs $folder
+for name in br_netfilter bridge nf_conntrack overlay veth vxlan xt_comment xt_conntrack; do touch $folder/$name.ko; done
+depmod
+echo 'softdep br_netfilter pre: bridge' >$folder/modules.softdep
+mount --bind /dev/null /proc/filesystems
+mount -t tmpfs tmpfs /proc/sys/net
+"""
+"""Gives the host modules that are not loaded. They are empty files, which is enough for a dry run."""
+HOSTNAMED = """
+mkdir /run/dbus
+echo '<busconfig><listen>unix:path=/run/dbus/system_bus_socket</listen><policy context="default">
+<allow own="*"/><allow send_destination="*"/><allow receive_sender="*"/></policy></busconfig>' >/etc/bus.conf
+dbus-daemon --config-file=/etc/bus.conf --fork
+/lib/systemd/systemd-hostnamed >/dev/null 2>&1 &
+"""
+DUAL_STACK = {"podSubnetIPv6": "fd00:1::/56", "serviceSubnetIPv6": "fd00:2::/112"}
+
+
+@pytest.fixture
+def host(needs_privileged, tmp_path):
+    with private_host(tmp_path) as made:
+        yield made
+
+
+def failed(host, *, m1=None, recorded_id=None, **settings):
+    """Return the failed checks by ID. The host is the worker w1, beside a control-plane host with the facts `m1`."""
+    spec = views.spec(1, 1, **settings)
+    worker = views.host(spec.hosts[1], joined=recorded_id is not None)
+    worker = replace(worker, facts=host.facts(FactsQuery(preflight=True, ports=(10250,))))
+    if recorded_id is not None:
+        worker = replace(worker, entry=replace(worker.entry, machine_id=recorded_id))
+    view = views.view(spec, {"w1": worker, "m1": views.host(spec.hosts[0], **m1 or {})})
+    return {check.id: check for check in checks.preflight(view) if not check.ok and check.host == "w1"}
+
+
+def part(pattern, text):
+    """Return what the pattern's group matches in a message or remedy."""
+    found = re.search(pattern, text)
+    assert found, text
+    return found[1]
+
+
+def test_every_check_has_a_test_of_its_remedy_or_a_reason():
+    nodes = [node for file in Path(checks.__file__).parent.glob("*.py") for node in ast.walk(ast.parse(file.read_text()))]
+    calls = [node for node in nodes if isinstance(node, ast.Call) and getattr(node.func, "id", "") in ("Check", "_check_unique")]
+    names = {call.args[1].value for call in calls if isinstance(call.args[1], ast.Constant)}
+    tested = re.findall(r'assert "([-\w]+)" not in failed\(', Path(__file__).read_text())
+    assert names - set(tested) == set(" ".join(NOT_RUN_HERE.values()).split())
+
+
+@pytest.mark.parametrize(
+    "copy",
+    ["true", "dbus-uuidgen --ensure", "ln -s /etc/machine-id /var/lib/dbus", "cp /etc/machine-id /run"],
+    ids=["no-copy", "debian", "ubuntu", "first-boot"],
+)
+def test_a_clone_gets_another_machine_id_and_keeps_it(host, copy):
+    host.run(f"mkdir /var/lib/dbus; chmod 444 /etc/machine-id; {copy}")
+    original = {"machine_id": MACHINE_ID}
+    host.run(part("run as root: (.*), then reboot", failed(host, m1=original)["machine-id"].remedy))
+    new = host.run("cat /etc/machine-id")
+    assert host.run("systemd-machine-id-setup --print") == new, "systemd would replace it at boot"
+    assert host.run("dbus-uuidgen --ensure; dbus-uuidgen --get") == new
+    assert "machine-id" not in failed(host, m1=original)
+
+
+def test_a_joined_host_gets_its_former_machine_id_back(host):
+    host.run(f"mkdir /var/lib/sealcluster; echo {views.CLUSTER_ID} w1 >/var/lib/sealcluster/owner; systemd-id128 new >/etc/machine-id")
+    host.run(part("reboot: (.*)", failed(host, recorded_id=MACHINE_ID)["same-machine"].remedy))
+    host.run("systemd-machine-id-setup")
+    assert "same-machine" not in failed(host, recorded_id=MACHINE_ID)
+
+
+def test_a_clone_gets_another_hostname_and_keeps_it(host):
+    host.run(f"echo m1 >/etc/hostname; hostname m1; {HOSTNAMED}")
+    wait_for(lambda: "hostname1" in host.run("busctl list"), "systemd-hostnamed", 60)
+    host.run(part(": (.*)", failed(host)["hostname"].remedy).replace("NAME", "w1"))
+    assert host.run("cat /etc/hostname") == "w1\n"
+    assert "hostname" not in failed(host)
+
+
+@pytest.mark.parametrize(
+    ("module", "rules"),
+    [
+        ("overlay", "install overlay /bin/false\nblacklist overlay"),
+        ("nf_conntrack", "install\tnf-conntrack  /usr/bin/true"),
+        ("br_netfilter", "install bridge /bin/true"),
+        ("vxlan", "install vxlan /bin/false\nblacklist vxlan"),
+        ("veth", "blacklist veth"),
+    ],
+)
+def test_a_forbidden_module_is_allowed_and_the_other_rules_stay(host, module, rules):
+    host.run(f"{MODULES}\necho 'install cramfs /bin/false\n{rules}' | tee /etc/modprobe.d/cis.conf >/etc/modprobe.d/site.conf")
+    before = failed(host)
+    assert "kernel-modules" not in before, "a package would be installed in vain"
+    check = before["kernel-modules-forbidden"]
+    assert check.value == module
+    for file, line in re.findall(r"comment out the line (\S+):(\d+)", check.remedy):
+        host.run(f"sed -i '{line}s/^/#/' {file}")
+    assert "kernel-modules-forbidden" not in failed(host)
+    assert f"/{module}.ko" in host.run(f"modprobe -n -v {module}")
+    assert "/bin/false" in host.run("modprobe -n -v cramfs")
+
+
+def test_rules_with_which_a_module_still_loads_are_not_named(host):
+    rules = "blacklist overlay\n# install veth /bin/false\ninstall nf_conntrack /sbin/modprobe --ignore-install nf_conntrack || true"
+    host.run(f"{MODULES}\necho '{rules}' >/etc/modprobe.d/site.conf")
+    assert "kernel-modules-forbidden" not in failed(host)
+
+
+def test_settings_of_the_kernel_that_forbid_modules_are_named(host):
+    host.run(f"{MODULES}\necho ro module_blacklist=sctp,overlay quiet >/tmp/cmdline; mount --bind /tmp/cmdline /proc/cmdline")
+    check = failed(host)["kernel-modules-forbidden"]
+    assert (check.value, check.remedy) == ("overlay", "boot without the kernel parameter module_blacklist")
+    host.run("mount -t tmpfs tmpfs /proc/sys/kernel; echo 1 >/proc/sys/kernel/modules_disabled")
+    assert "sysctl kernel.modules_disabled" in failed(host)["kernel-modules-forbidden"].remedy
+
+
+def with_noexec(host):
+    host.run("echo 'tmpfs /var/lib tmpfs nodev,noexec 0 0' >/etc/fstab; mount /var/lib")
+    return failed(host)["noexec"]
+
+
+def test_a_remount_without_noexec_lets_binaries_run(host):
+    assert "remove noexec from that mount in /etc/fstab and remount it" in with_noexec(host).remedy
+    host.run("sed -i s/,noexec// /etc/fstab; mount -o remount /var/lib; cp /bin/true /var/lib; /var/lib/true")
+    assert "noexec" not in failed(host)
+
+
+def test_other_file_systems_let_binaries_run_also_from_the_volumes_of_pods(host):
+    def follow(check):
+        assert "mount another file system there" in check.remedy
+        for folder in check.value.split():
+            host.run(f"mkdir {folder}; mount -t tmpfs tmpfs {folder}")
+
+    follow(with_noexec(host))
+    warning = failed(host)["noexec-data"]
+    assert not warning.blocks
+    follow(warning)
+    assert "noexec-data" not in failed(host)
+    host.run("for name in sealos sealcluster kubelet containerd; do cp /bin/true /var/lib/$name; /var/lib/$name/true; done")
+
+
+def test_a_read_only_directory_is_mounted_writable(host):
+    host.run("mkdir -p /opt/cni/bin; mount -t tmpfs -o ro tmpfs /opt/cni/bin")
+    check = failed(host)["writable"]
+    assert "mount it writable" in check.remedy
+    host.run(f"mount -o remount,rw {check.value}")
+    assert "writable" not in failed(host)
+
+
+def test_freeing_the_space_that_is_named_is_enough(host):
+    host.run("mkdir /var/lib/kubelet; mount -t tmpfs -o size=20m tmpfs /var/lib/kubelet; fallocate -l 20M /var/lib/kubelet/filler")
+    check = failed(host)["disk-kubelet"]
+    folder = part("disk space below ([^,]*)", check.remedy)
+    host.run(f"truncate -s -{part('([0-9]+) needed', check.message)}M {folder}/filler")
+    assert "disk-kubelet" not in failed(host)
+
+
+def test_other_data_are_moved_out(host):
+    host.run("mkdir -p /var/lib/etcd/default /var/lib/etcd/other")
+    host.run(f"mv {part('move the data out of ([^,]*)', failed(host)['data-etcd'].remedy)}/* /tmp")
+    assert "data-etcd" not in failed(host)
+
+
+def test_the_leftovers_of_a_control_plane_go_in_one_round(host):
+    shutil.copy(binary("kubeadm"), host.file("/usr/bin/kubeadm"))
+    files = "/etc/kubernetes/{admin,super-admin,controller-manager,kubelet,scheduler}.conf /etc/kubernetes/manifests/kube-apiserver.yaml"
+    files += " /var/lib/kubelet/config.yaml /etc/cni/net.d/10-flannel.conflist /etc/systemd/system/kubelet.service"
+    host.run(f"bash -ec 'for file in {files}; do install -D /dev/null $file; done'")
+    check = failed(host)["leftovers"]
+    host.run(f"echo y | {part('(kubeadm [^,]*),.* remove what is named', check.remedy)}")
+    host.run(f"rm -f {part('left (.*)', check.message).replace(',', '')}")
+    assert "leftovers" not in failed(host)
+
+
+def test_the_process_that_is_named_frees_the_port(host):
+    host.run("systemd-socket-activate --listen 10250 true >/dev/null 2>&1 &")
+    wait_for(lambda: host.run("ss -Hlt"), "the listener", 60)
+    host.run(f"kill {part('process ([0-9]+)', failed(host)['ports'].message)}")
+    wait_for(lambda: not host.run("ss -Hlt"), "the listener's end", 60)
+    assert "ports" not in failed(host)
+
+
+def test_the_route_for_the_services_leads_there_and_is_no_overlap(host):
+    host.run("ip route del default")
+    host.run(part(r"\((ip .*)\)", failed(host)["service-route"].remedy).replace("INTERFACE", "eth0"))
+    assert "dev eth0" in host.run("ip route get 10.96.0.1")
+    assert "service-route" not in failed(host)
+    assert "servicesubnet-routes" not in failed(host)
+
+
+def test_an_address_and_a_route_are_enough_for_dual_stack(host):
+    assert {"address-ipv6", "route-ipv6"} <= failed(host, network=DUAL_STACK).keys()
+    host.run("ip address add fd00::21/64 dev eth0 nodad; ip -6 route add default via fd00::1")
+    assert "address-ipv6" not in failed(host, network=DUAL_STACK)
+    assert "route-ipv6" not in failed(host, network=DUAL_STACK)
+
+
+def test_a_name_server_on_loopback_is_replaced(host):
+    host.run("echo nameserver 127.0.0.1 >>/etc/resolv.conf")
+    host.run(f"sed -i /{part('resolv.conf names ([^,]*)', failed(host)['pod-resolver'].message)}/d /etc/resolv.conf")
+    assert "pod-resolver" not in failed(host)
+
+
+def test_the_hosts_file_is_put_before_dns(host):
+    host.run("echo 'hosts: dns [!UNAVAIL=return] files' >/etc/nsswitch.conf; echo 10.0.0.1 sealos.hub >/etc/hosts")
+    file = part("put `files` before `dns` in the line `hosts:` of (.*)", failed(host)["hosts-file"].remedy)
+    host.run(f"sed -i 's/ files//; s/dns/files dns/' {file}")
+    assert host.run("getent ahostsv4 sealos.hub").startswith("10.0.0.1")
+    assert "hosts-file" not in failed(host)
