@@ -1070,11 +1070,26 @@ spec:
                         digit
                   port:
                     default: 5000
-                    description: 'Port of the registry. Cannot be changed once the first host is being set up: container runtimes
-                      and image references of the cluster contain it. Default: 5000.'
+                    description: 'Port of the registry in the names of its images, and for pushes. Cannot be changed once
+                      the first host is being set up: container runtimes and image references of the cluster contain it. Default:
+                      5000.'
                     maximum: 65535
                     minimum: 1
                     type: integer
+                  pullPort:
+                    maximum: 65535
+                    minimum: 1
+                    type: integer
+                    description: 'Port at which hosts pull over TLS, from recipe 5 of the built-in Kubernetes on. Default:
+                      5003, or the next port that the spec does not use. If you change it later, pulls fail until the hosts
+                      have followed.'
+                  push:
+                    description: 'Open, the default: the login of the Secret NAME-registry can push to `port`, over plain
+                      HTTP. Closed: that port refuses every login. Closed takes effect once all hosts pull over TLS.'
+                    enum:
+                    - Open
+                    - Closed
+                    type: string
                   distribution:
                     description: 'How the content of the images reaches the hosts. Sync: SealCluster sends the registry host
                       only the content that it lacks, and the other hosts download the root file system from there. Copy:
@@ -1465,9 +1480,9 @@ spec:
                         than zero'
                   caValidity:
                     default: 100y
-                    description: 'Lifetime of the cluster''s CAs. Numbers with units, such as 1h30m: y (365 days), w, d, h,
-                      m (minutes) or s. Cannot be changed once the first host is being set up: the CAs were created with it.
-                      Default: 100y.'
+                    description: 'Lifetime of the CAs that SealCluster creates. Numbers with units, such as 1h30m: y (365
+                      days), w, d, h, m (minutes) or s. Cannot be changed once the first host is being set up: the CAs were
+                      created with it. Default: 100y.'
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
@@ -1485,6 +1500,51 @@ spec:
                         message: must be an IPv4 address or a DNS name, such as api.example.com or *.example.com
                     maxItems: 64
                     type: array
+                  caSecretRef:
+                    description: 'Secret with your own CA for Kubernetes: its certificate and issuers in tls.crt, and its
+                      key in tls.key. It takes effect when the cluster is created, and when its CAs are rotated. Default:
+                      SealCluster creates the CA.'
+                    properties:
+                      name:
+                        description: Name of the Secret, in the namespace of the SealCluster.
+                        maxLength: 253
+                        type: string
+                        x-kubernetes-validations:
+                        - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                          message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                            or digit
+                    required:
+                    - name
+                    type: object
+                  etcdSecretRef:
+                    description: Secret with your own CA for etcd, in the form of caSecretRef. It must be a separate CA.
+                    properties:
+                      name:
+                        description: Name of the Secret, in the namespace of the SealCluster.
+                        maxLength: 253
+                        type: string
+                        x-kubernetes-validations:
+                        - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                          message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                            or digit
+                    required:
+                    - name
+                    type: object
+                  proxySecretRef:
+                    description: Secret with your own CA for the front proxy, in the form of caSecretRef. It must be a separate
+                      CA.
+                    properties:
+                      name:
+                        description: Name of the Secret, in the namespace of the SealCluster.
+                        maxLength: 253
+                        type: string
+                        x-kubernetes-validations:
+                        - rule: self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+                          message: must consist of lower-case letters, digits, '-' and '.', and begin and end with a letter
+                            or digit
+                    required:
+                    - name
+                    type: object
                 type: object
                 default: {}
               etcd:

@@ -24,7 +24,7 @@ OPERATION: Mapping[Reason, Entry] = {
         C.REGISTRY_AVAILABLE,
         TRANSIENT,
         "The host's container runtime could not pull an image from the cluster's registry.",
-        "Check that the container runtime is running, and that the host can reach the registry host at spec.registry.port.",
+        "Check that the container runtime is running, and that the host can reach the registry host at spec.registry.port and pullPort.",
     ),
     Reason.SCRIPT_FAILED: for_host(
         C.PREFLIGHT_PASSED,
@@ -57,6 +57,12 @@ OPERATION: Mapping[Reason, Entry] = {
         TERMINAL,
         "A CA, key or certificate request is unreadable, or they do not match, or the hosts have keys that the records lack.",
         "Restore the Secret that the message names from a backup. `sealcluster take-over` imports keys that only the hosts have.",
+    ),
+    Reason.CUSTOM_CA_REFUSED: for_cluster(
+        C.CERTIFICATES_VALID,
+        TERMINAL,
+        "A CA that you supply is unfit or forbids a name, or a rotation lacks your next CA.",
+        "Put a suitable CA into the Secret that `spec.certificates` names. The message says what is wrong.",
     ),
     Reason.PKI_EXPIRED: for_cluster(
         C.CERTIFICATES_VALID,
@@ -315,7 +321,7 @@ OPERATION: Mapping[Reason, Entry] = {
         C.CERTIFICATES_VALID,
         DEGRADED,
         "A certificate has expired or will expire soon, although SealCluster renews certificates after two thirds of their life.",
-        "Remove what the message says the renewal waits for.",
+        "Remove what the message says the renewal waits for. If your own CA expires, supply the next one and rotate the CAs.",
     ),
     Reason.DRIFT_FOUND: for_host(
         C.DRIFTED,
