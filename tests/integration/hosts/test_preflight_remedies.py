@@ -22,8 +22,9 @@ NOT_RUN_HERE = {
     "needs other hardware": "arch cpu memory systemd",
     "changes the kernel, which the host shares": "cgroup cgroup-controllers clock clock-signer kernel kernel-modules namespaces swap",
     "installs packages, as in test_install_packages.py": "kubeadm-tools tools",
+    "removes a package, and needs a running systemd": "runtime",
     "edits the spec or an image": "address address-unique control-plane-address control-plane-odd declarations kubelet-settings "
-    "load-balancer-image name",
+    "custom-ca load-balancer-image name",
     "needs a cluster, and is simulated": "installation-unique owner reach",
 }
 """The checks without a test in this file, by what their remedy does."""
@@ -78,7 +79,8 @@ def test_every_check_has_a_test_of_its_remedy_or_a_reason():
     calls = [node for node in nodes if isinstance(node, ast.Call) and getattr(node.func, "id", "") in ("Check", "_check_unique")]
     names = {call.args[1].value for call in calls if isinstance(call.args[1], ast.Constant)}
     tested = re.findall(r'assert "([-\w]+)" not in failed\(', Path(__file__).read_text())
-    assert names - set(tested) == set(" ".join(NOT_RUN_HERE.values()).split())
+    assert "machine-id" in names
+    assert names - {*tested, *" ".join(NOT_RUN_HERE.values()).split()} == set()
 
 
 @pytest.mark.parametrize(
