@@ -6,6 +6,8 @@ revision of the recipe, because the image's scripts record on each host which of
 
 from __future__ import annotations
 
+import posixpath
+import re
 from dataclasses import dataclass
 from enum import Enum, auto
 
@@ -110,7 +112,7 @@ class DriftedFile:
     path: str
     part: str
     missing: bool
-    """True if it is absent, an empty unit, or a program that is empty or not executable. Otherwise it has another content."""
+    """True if it is absent or empty, or a program that is not executable. Otherwise it has another content."""
     source: str = ""
     """The path of an intact copy on the host; empty if there is none."""
     mode: int = 0o644
@@ -128,6 +130,42 @@ class KernelSetting:
 
 
 @dataclass(frozen=True, slots=True)
+class ContainerdFacts:
+    """What containerd makes of its configuration files, whoever wrote them."""
+
+    root_in_use: str = ""
+    """The data directory of the containers that run; empty if none does."""
+    root_of_image: str = ""
+    """The data directory that the image's file on the host names."""
+    customised: bool = False
+    """True if there are drop-ins, or edits in the file that a built-in image has written."""
+    unread: bool = False
+    """True if one of those files is newer than the running containerd."""
+    complaint: str = ""
+    """The file with which the cluster would lack a setting, and that setting; empty if there is none."""
+    remedy: str = ""
+
+    @property
+    def breaks_at_restart(self) -> bool:
+        """True if a restart would give containerd a faulty file with which it does not run yet."""
+        return bool(self.complaint) and self.unread
+
+
+def data_directory(config: str) -> str:
+    """Return the `root` that this configuration of containerd sets; empty if it sets none."""
+    before_tables = re.split(r"(?m)^[ \t]*\[", config, maxsplit=1)[0]
+    found = re.search(r"""(?m)^[ \t]*root[ \t]*=[ \t]*["']([^"'\x00-\x1f]{1,200})["']""", before_tables)
+    return posixpath.normpath(found[1]) if found else ""
+
+
+def read_complaint(verdict: str) -> tuple[str, str]:
+    """Return the complaint and the remedy in a verdict of the image's check of containerd. Both are empty if all is well."""
+    text = "".join(filter(str.isprintable, verdict[:1000]))
+    found = re.fullmatch(r"(.*?)\. ([A-Z])(.*)", text)
+    return (found[1], found[2].lower() + found[3]) if found else (text, "")
+
+
+@dataclass(frozen=True, slots=True)
 class ContentFacts:
     """What a joined host has of the list."""
 
@@ -141,3 +179,4 @@ class ContentFacts:
     """True for a container."""
     foreign_binaries: tuple[str, ...] = ()
     """The paths of the binaries that run in place of the image's, or of their namesakes in /usr/bin."""
+    containerd: ContainerdFacts = ContainerdFacts()

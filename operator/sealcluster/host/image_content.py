@@ -6,14 +6,18 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from sealcluster.core.image_content import (
+    CONTAINERD_FILE,
     FILES,
     NEEDED_MODULES,
     OTHER_NAMES,
     SETTINGS,
+    ContainerdFacts,
     ContentFacts,
     DriftedFile,
     Item,
     KernelSetting,
+    data_directory,
+    read_complaint,
 )
 from sealcluster.core.ops import Value
 
@@ -35,6 +39,7 @@ def content_values(rootfs: str) -> dict[str, Value]:
     items = [item for item in FILES if item.source and rootfs]
     texts = [item for item in items if item.compared and not item.is_program]
     return {
+        "IMAGE_ROOT": rootfs,
         "IMAGE_SOURCES": [f".{_source(item, rootfs)}" for item in items],
         "IMAGE_TEXTS": [f".{path}" for item in texts for path in (item.target, _source(item, rootfs))],
         "IMAGE_SETTINGS": [f".{_in_proc(name)}" for name in SETTINGS if rootfs],
@@ -55,6 +60,21 @@ def parse_content(lines: Lines, rootfs: str, *, shared_kernel: bool) -> ContentF
         unloaded=tuple({row[0]: row[1] for row in unloaded}.items()),
         shared_kernel=shared_kernel,
         foreign_binaries=tuple(_foreign_binaries(lines, recorded)),
+        containerd=_containerd(lines),
+    )
+
+
+def _containerd(lines: Lines) -> ContainerdFacts:
+    """Return what `containerd_config.sh` has found."""
+    links = _rows(lines("containerd-work"), r"(/[ -~]{1,200})/io\.containerd\.runtime\.v2\.task/.*")
+    complaint, remedy = read_complaint(" ".join(lines("containerd-complaint")))
+    return ContainerdFacts(
+        root_in_use=links[0][0] if links else "",
+        root_of_image=data_directory("\n".join(lines("containerd-image-root"))),
+        customised="customised" in lines("containerd-files"),
+        unread="unread" in lines("containerd-files"),
+        complaint=complaint,
+        remedy=remedy,
     )
 
 
@@ -83,7 +103,8 @@ def _drifted_files(lines: Lines, rootfs: str, recorded: set[tuple[str, ...]]) ->
             seen.add(target)
             copy = source if sizes.get(source) else ""
             compared: Mapping[str, object] = sizes if item.is_program else digests
-            is_damaged = item.compared and target in emptied
+            is_meant_empty = source in emptied and not item.compared and target != CONTAINERD_FILE
+            is_damaged = target in emptied and not is_meant_empty
             if is_damaged or target not in (runnable if item.is_program else sizes):
                 yield DriftedFile(target, item.part, missing=True, source=copy, mode=item.mode)
             elif item.compared and copy and compared.get(target) != compared.get(source):

@@ -41,6 +41,7 @@ from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.drain import drain
 from sealcluster.phases.steps.configure import configure
+from sealcluster.phases.steps.containerd import try_containerd
 from sealcluster.phases.steps.conversion import convert, prepare
 from sealcluster.phases.steps.flag_check import check_flags
 from sealcluster.phases.steps.upgrade import upgrade
@@ -71,6 +72,7 @@ from sealcluster.rules.preflight.checks import MIN_FREE_MIB, check_cgroups
 from sealcluster.rules.pull_container_images import pulled, pulled_or_failed
 from sealcluster.rules.rollout import flag_check
 from sealcluster.rules.rollout.approval import missing_restore, plan_digest
+from sealcluster.rules.rollout.containerd import containerd_obstacles
 from sealcluster.rules.rollout.estimate import estimate
 from sealcluster.rules.rollout.kube_proxy import RESTART_PROXY_JOB, is_restart_due, restart_job, with_proxy_change_begun
 from sealcluster.rules.rollout.operating_system import REBOOT_JOB, TASK_JOB, next_job, reason_for_os_work, reason_to_await_reboot
@@ -256,6 +258,7 @@ class Rollout(Phase):
                 yield from self._edits_that_would_be_lost(view, host)
             if host.name in view.updates.outdated:
                 yield from self._unmet_requirements(view, host)
+            yield from containerd_obstacles(view, host, self.name)
             if error := settings_error(view, host):
                 yield Problem(error.reason, error.message, host.name, self.name, error.remedy)
         yield from self._impossible_rollback(view)
@@ -432,6 +435,8 @@ class Rollout(Phase):
     @staticmethod
     async def _before_step(context: Context, view: ClusterView, host: HostView, action: Action) -> None:
         """Do what has to precede a step that disrupts the host."""
+        if action.drains:
+            await try_containerd(context, view, host)
         if action.disruptive:
             if host.foreign and not update_begun(view, host):
                 await prepare(context, view, host)

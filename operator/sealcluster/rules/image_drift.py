@@ -9,10 +9,12 @@ from dataclasses import dataclass, field
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.image_content import (
+    CONTAINERD_FILE,
     FORWARDING,
     REGISTRY_PART,
     SETTINGS,
     SYSCTL_FILE,
+    ContainerdFacts,
     ContentFacts,
     DriftedFile,
     KernelSetting,
@@ -202,6 +204,21 @@ def _compare_files(view: ClusterView, host: HostView, found: ImageDrift) -> None
     found.findings += [(f"{file.path} is missing", NO_COPY) for file in files if file.missing and not file.source]
     if facts.after(INIT_SCRIPT, ROOTFS_FILES_JOB):
         found.findings += [(f"{file.path} is not the image's", KEPT) for file in files if not file.missing]
+    if not any(file.path == CONTAINERD_FILE for file in files):  # otherwise that is the cause
+        found.findings += _containerd_findings(facts.content.containerd)
+
+
+def _containerd_findings(containerd: ContainerdFacts) -> Iterator[tuple[str, str]]:
+    """Yield what the cluster lacks in containerd's merged configuration, with its remedy."""
+    if containerd.complaint:
+        restart = "" if containerd.unread else "; then restart containerd"
+        yield containerd.complaint, containerd.remedy + restart
+    # The image's check is not asked about the image's own file.
+    in_use, configured = containerd.root_in_use, containerd.root_of_image
+    runs_elsewhere = bool(in_use and configured) and in_use != configured
+    if runs_elsewhere and not containerd.customised:
+        remedy = f"set criData: {in_use} in this host's env, or reboot the host to do without those data"
+        yield f"containers run with their data in {in_use}, but {CONTAINERD_FILE} names {configured}", remedy
 
 
 def _describe_missing(files: list[DriftedFile]) -> Iterator[str]:

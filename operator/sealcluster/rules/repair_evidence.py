@@ -99,6 +99,8 @@ def _doubts_about_units(facts: HostFacts, symptoms: Sequence[Symptom]) -> Iterat
         yield f"{path} has changed since {unit}.service started, which might not start again"
     if not boot.runtime_root:
         yield "containerd cannot read its configuration"
+    if facts.content.containerd.breaks_at_restart:
+        yield facts.content.containerd.complaint
     if facts.missing_resolver:
         yield f"{facts.missing_resolver} is missing"
     for symptom in symptoms[1:]:

@@ -6,12 +6,12 @@ from dataclasses import replace
 
 import pytest
 
-from sealcluster.core.image_content import FORWARDING, STATE, SYSCTL_FILE, KernelSetting
-from sealcluster.core.ops import ReleaseHost, RepairKernel, RestoreImageFiles
+from sealcluster.core.image_content import CONTAINERD_FILE, FORWARDING, STATE, SYSCTL_FILE, KernelSetting, read_complaint
+from sealcluster.core.ops import ReleaseHost, RepairKernel, RestoreImageFiles, TryContainerd
 from sealcluster.core.paths import IMAGE_LINKS
 from sealcluster.core.ports import FactsQuery
 from sealcluster.images.builtin.recipe import load_recipe
-from sshkit.ops import ROOT, do, done
+from sshkit.ops import ROOT, do, done, part
 
 UNIT = "/etc/systemd/system/kubelet.service"
 FORWARD = "/proc/sys/net/ipv4/ip_forward"
@@ -35,9 +35,9 @@ def write(m1, files):
 def host(m1):
     """A joined host as the scripts of a built-in image leave it. Its own Helm has stayed, and sealos' conntrack is gone."""
     lists = {f"{STATE}/kubelet.files": f"/usr/bin/conntrack\n{SYSCTL_FILE}\n", f"{STATE}/cri.files": "/opt/containerd/lib/*\n"}
-    for target, (part, source) in COPIES.items():
+    for target, (name, source) in COPIES.items():
         write(m1, {target: source, f"{ROOT}/{source}": source})
-        lists[f"{STATE}/{part}.files"] += f"{target}\n"
+        lists[f"{STATE}/{name}.files"] += f"{target}\n"
     write(m1, {**lists, f"{ROOT}/helm/helm": "helm", f"{ROOT}/scripts/files.sh": load_recipe().paths["scripts/files.sh"].read_text()})
     write(m1, {"/var/lib/kubelet/kubeadm-flags.env": "", FORWARD: "1\n", SYSCTL_FILE: f"{FORWARDING} = 1\n"})
     m1.box.tool("crictl", "#!/bin/sh\n")
@@ -80,6 +80,32 @@ async def test_an_empty_unit_is_restored_and_a_masked_one_stays(host):
     host.file(UNIT).unlink()
     host.file(UNIT).symlink_to("/dev/null")
     assert await drifted(host) == {UNIT: (False, True)}
+
+
+@pytest.mark.parametrize(("loss", "has_started_since"), [("emptied", False), ("emptied", True), ("deleted", True)])
+async def test_containerds_lost_file_is_restored_and_only_a_containerd_that_runs_without_it_restarts(host, loss, has_started_since):
+    socket, calls = "/run/containerd/containerd.sock", host.file("/calls")
+    write(host, {f"{STATE}/cri.files": f"{CONTAINERD_FILE}\n", f"{STATE}/config.written": "older", f"{STATE}/config.new": "ours"})
+    write(host, {CONTAINERD_FILE: "", socket: "", "/calls": ""})
+    if loss == "deleted":
+        host.file(CONTAINERD_FILE).unlink()
+    os.utime(host.file(socket), (0, calls.stat().st_mtime + (600 if has_started_since else -600)))
+    lost = (await content(host)).files
+    others = (host.box.bin / "systemctl").read_text()
+    host.box.tool("systemctl", f'#!/bin/sh\n[ "$1" != try-restart ] || exec echo "$2" >{calls}\n{others}')
+    await done(host, RestoreImageFiles(ROOT, lost))
+    assert (host.file(CONTAINERD_FILE).read_text(), "containerd" in calls.read_text()) == ("ours", has_started_since)
+
+
+async def test_the_trial_of_containerd_tells_a_verdict_from_a_failure(host):
+    async def trial(files):
+        return await do(host, TryContainerd(f"{ROOT}.new", (part(host, files),), b"a.toml"))
+
+    verdict = b'echo "10:00:00 check-containerd.sh: $(cat "$1"): no. containerd stays as it is. Correct it" >&2; exit 1'
+    assert read_complaint((await trial({"scripts/try-containerd.sh": verdict})).output) == ("a.toml: no", "correct it")
+    assert (await trial({"scripts/try-containerd.sh": b"exit 2"})).rc == 1
+    earlier_recipe = await trial({"scripts/init.sh": b""})
+    assert (earlier_recipe.rc, earlier_recipe.output) == (0, "")
 
 
 async def test_plugins_that_the_pod_network_has_replaced_are_no_drift(host):

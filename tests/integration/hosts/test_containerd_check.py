@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from labkit.recipes import copy_recipe
-from sealab.debian import unpacked
+from sealab.debian import containerd_17
 from sealab.gobuild import binary
 from sealcluster.render.gotemplate.template import render
 
@@ -42,11 +42,12 @@ class Host:
 
     def __init__(self, folder: Path, major: int):
         self.major = major
-        self.program = binary("containerd") if major == 2 else unpacked(["containerd"]) / "usr/bin/containerd"
+        self.program = binary("containerd") if major == 2 else containerd_17() / "containerd"
         self.image, self.etc, self.next = copy_recipe("kubernetes", folder / "image"), folder / "etc", folder / "next"
         env = yaml.safe_load((self.image / "image.yaml").read_text())["env"] | {"sandboxImage": "pause:3", "criSnapshotter": "native"}
         text = render((self.image / "etc/config.toml.tmpl").read_text(), env, name="config.toml")
         self.ours = text.replace('"auto"\n', "false\n").replace("/etc/containerd/conf.d", f"{self.etc}/conf.d")
+        self.ours = self.ours.replace("/run/containerd", f"{folder}/run")
         (self.etc / "conf.d").mkdir(parents=True)
         (self.next / "conf.d").mkdir(parents=True)
         (self.image / "config.new").write_text(self.ours)

@@ -116,6 +116,7 @@ OPERATIONS: dict[str, Operation] = {
     "damaged-member": Operation(faults.damage_member, _WITH_IMAGES, hosts=3, once=True),
     "unmounted-etcd": Operation(faults.unmount_etcd, once=True),
     "closed-tunnel": Operation(faults.close_tunnel, _WITH_FLANNEL, hosts=2),
+    "faulty-drop-in": Operation(faults.break_drop_in, _WITH_IMAGES, weight=0.3),
     "no-forwarding": Operation(faults.stop_forwarding, _WITH_FLANNEL, hosts=2),
     "closed-kubelet": Operation(faults.close_kubelet_port, once=True, weight=0.5),
     "stale-proxy": Operation(faults.deafen_proxy, once=True, weight=0.5),

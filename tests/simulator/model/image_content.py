@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from sealcluster.core.image_content import FORWARDING, PROGRAM_MODE, SYSCTL_FILE, ContentFacts, DriftedFile, KernelSetting
 from sealcluster.core.ops import RepairKernel, RestoreImageFiles
+from simulator.model import containerd
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import KUBELET_CONF, Machine
 from simulator.model.shell import BINARIES
@@ -18,7 +19,8 @@ def observe(machine: Machine, rootfs: str) -> ContentFacts:
     sources = {name: f"{rootfs}/bin/{name}" for name in lost if machine.files.exists(f"{rootfs}/bin/{name}")}
     files = tuple(DriftedFile(f"/usr/bin/{name}", "kubelet", True, source, PROGRAM_MODE) for name, source in sources.items())
     own = ((SYSCTL_FILE, 1),) if listed else ()
-    return ContentFacts(listed, files, (KernelSetting(FORWARDING, machine.forwarding, files=(*own, *machine.forwarding_files)),))
+    forwarding = KernelSetting(FORWARDING, machine.forwarding, files=(*own, *machine.forwarding_files))
+    return ContentFacts(listed, files, (forwarding,), containerd=containerd.observe(machine))
 
 
 @simulates(RestoreImageFiles, seconds=(0.1, 3.0))

@@ -155,6 +155,8 @@ class Machine:
     """Units and settings that another tool has left, by path."""
     others_files: set[str] = field(default_factory=set)
     """Paths of the files that people have put there."""
+    containerd_root: str = ""
+    """The data directory with which the image's script has started containerd; empty if the image names none."""
     needs_containerd: str = ""
     """A package that depends on that of containerd."""
     init_fails: bool = False

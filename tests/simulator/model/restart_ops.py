@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 
 from sealcluster.core.images import version_numbers
-from sealcluster.core.ops import LeaveControlPlane, PatchEtcd, PrepareUpdate, PullImages, RaiseEtcdQuota, ReconnectClients
-from simulator.model import etcd_tuning
+from sealcluster.core.ops import LeaveControlPlane, PatchEtcd, PrepareUpdate, PullImages, RaiseEtcdQuota, ReconnectClients, TryContainerd
+from simulator.model import containerd, etcd_tuning
 from simulator.model.content_ops import pull_images, read_parts
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS, etcd_version
 from simulator.model.execution import Execution, Failed, simulates
@@ -93,6 +93,15 @@ async def prepare_update(run: Execution, op: PrepareUpdate) -> None:
         await pull_images(run, PullImages(op.directory, op.version, op.role, op.images))
     finally:
         run.machine.image_digests.update(known)
+
+
+@simulates(TryContainerd, seconds=(0.2, 6.0))
+async def try_containerd(run: Execution, op: TryContainerd) -> None:
+    """Say what the image's script would say."""
+    read_parts(run, op.parts)
+    await run.spend(1.0)
+    if said := containerd.complaint(run.machine):
+        run.output = f"{said}. {containerd.REMEDY}\n"
 
 
 @simulates(ReconnectClients, seconds=(0.2, 3.0))

@@ -13,7 +13,7 @@ import re
 import shlex
 from collections.abc import Awaitable, Callable, Mapping
 
-from simulator.model import helm
+from simulator.model import containerd, helm
 from simulator.model.execution import Execution, Failed
 
 MIRRORS = "/etc/containerd/certs.d"
@@ -120,6 +120,7 @@ async def _install_registry(run: Execution, words: list[str], env: Mapping[str, 
 
 
 async def _install_containerd(run: Execution, words: list[str], env: Mapping[str, str]) -> None:
+    containerd.configure(run)
     domain, port = env.get("registryDomain", "sealos.hub"), env.get("registryPort", "5000")
     run.machine.files.write(f"{MIRRORS}/{domain}:{port}/hosts.toml", f'server = "http://{domain}:{port}"\n'.encode())
     run.machine.units.install("containerd")

@@ -97,3 +97,28 @@ def test_the_cluster_is_added_to_the_hosts_own_no_proxy(env, expected):
     script = KUBERNETES["etc/no-proxy.sh"].read_text().replace("@CLUSTER@", "hub,,10.0.0.0/8")
     command = ["/bin/sh", "-uc", f'{script}\n{script}\nprintf %s "${{NO_PROXY:-}}"']
     assert subprocess.check_output(command, env={"PATH": "/usr/bin:/bin", **env}, text=True) == expected
+
+
+@pytest.mark.parametrize(
+    ("line", "value"),
+    [
+        *(
+            (form.replace("URL", "http://proxy.example:3128"), "http://proxy.example:3128")
+            for form in (
+                "https_proxy=URL",
+                "https_proxy=URL # Tom's",
+                "https_proxy=URL#x",
+                "\ufeffhttps_proxy=URL \r",
+                " export https_proxy='URL' # 'x'",
+            )
+        ),
+        ('https_proxy="http://me:it\'s@proxy" # "office"', "http://me:it%27s@proxy"),
+        ("https_proxy=old\nhttps_proxy=new\n#https_proxy=off", "new"),
+        ("https_proxy=old\nhttps_proxy= # none", ""),
+    ],
+)
+def test_services_get_the_proxy_without_what_surrounds_it(tmp_path: Path, line: str, value: str) -> None:
+    (tmp_path / "environment").write_text(f"{line}\n")
+    script = KUBERNETES["scripts/proxy-env.sh"].read_text().replace("/etc/", f"{tmp_path}/")
+    subprocess.run(["bash", "-c", script, "proxy-env", tmp_path / "env"], env={"PATH": "/usr/bin:/bin"}, check=True)
+    assert (tmp_path / "env").read_text() == (f"https_proxy='{value}'\n" if value else "")

@@ -65,7 +65,7 @@ def test_every_edit_changes_the_fingerprint(tmp_path: Path, monkeypatch, revisio
     seen = [recipe.load_recipe(revision).fingerprint()]
     monkeypatch.setattr(recipe, "RECIPES", tmp_path / "recipes")
     assert recipe.load_recipe(revision).fingerprint() == seen[0]
-    script = folder / "scripts/proxy-env.sh"  # no later revision replaces it
+    script = folder / "scripts/prepare-kernel.sh"  # no later revision replaces it
     for edit in (lambda: script.write_text("true\n"), lambda: script.rename(script.with_name("other.sh")), (folder / "new").touch):
         edit()
         seen.append(recipe.load_recipe(revision).fingerprint())

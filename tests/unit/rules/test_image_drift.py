@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from sealcluster.core.facts import JournalEntry
-from sealcluster.core.image_content import FORWARDING, SYSCTL_FILE, ContentFacts, DriftedFile, KernelSetting
+from sealcluster.core.image_content import FORWARDING, SYSCTL_FILE, ContainerdFacts, ContentFacts, DriftedFile, KernelSetting
 from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB
 from sealcluster.rules.image_drift import (
     CORRECT_FILE,
@@ -141,3 +141,18 @@ def test_an_image_without_records_is_said_not_to_be_watched(listed):
     host = view.hosts["m1"]
     facts = replace(host.facts, content=ContentFacts(listed, settings=(KernelSetting(FORWARDING, 1),)))
     assert bool(describe_unwatched(replace(view, hosts={"m1": replace(host, facts=facts)}))) is not listed
+
+
+@pytest.mark.parametrize(
+    ("containerd", "said"),
+    [
+        (ContainerdFacts("/a", "/a"), []),
+        (ContainerdFacts("", "/a"), []),
+        (ContainerdFacts("/b", "/a", customised=True), []),
+        (ContainerdFacts("/b", "/a"), ["set criData: /b in this host's env, or reboot the host to do without those data"]),
+        (ContainerdFacts(complaint="a.toml", remedy="correct it", unread=True), ["correct it"]),
+        (ContainerdFacts(complaint="a.toml", remedy="correct it"), ["correct it; then restart containerd"]),
+    ],
+)
+def test_what_containerd_lacks_is_named_with_its_remedy(containerd, said):
+    assert outcomes(compare(containerd=containerd)) == said

@@ -127,6 +127,11 @@ def tokens_in(config: bytes) -> list[str]:
     return [value.decode(errors="replace") for value in _CONFIG_LINE.findall(config)]
 
 
+def toml_secrets(config: bytes) -> list[str]:
+    """Logins of registries in a configuration of containerd."""
+    return re.findall(r"""(?im)^[ \t]*(?:password|auth|identitytoken)[ \t]*=[ \t]*["'](.+)["']""", config.decode(errors="replace"))
+
+
 def private_keys(files: Sequence[File]) -> list[str]:
     """Contents of the key files among these."""
     return [file.content.decode(errors="replace") for file in files if file.path.endswith(".key")]

@@ -7,7 +7,7 @@ from dataclasses import field
 
 from sealcluster.core.authorisation import Loss
 from sealcluster.core.image_content import CNI_PLUGINS, DriftedFile
-from sealcluster.core.ops.declaration import Op, operation, secret_values
+from sealcluster.core.ops.declaration import Op, operation, secret_values, toml_secrets
 from sealcluster.core.ops.inputs import Certificate, Exports, File, Inputs, Program, Value, Words, checked_path, word, words
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
 
@@ -193,6 +193,18 @@ class RestoreImageFiles(Op):
     def inputs(self) -> Inputs:
         rows = (words((file.part, f"{file.mode:04o}", checked_path(file.source), checked_path(file.path))) for file in self.files)
         return Inputs({"scripts": f"{self.root}/scripts", "plugins": CNI_PLUGINS}).put("in/list", "".join(f"{row}\n" for row in rows))
+
+
+@operation(script="op_try_containerd", repeatable=True, secrets={"config": toml_secrets}, unit="", destroys=None)
+class TryContainerd(Op):
+    """Ask the containerd of an update whether the cluster would work with the host's files. `read_complaint` reads the output."""
+
+    directory: str
+    """The update's root file system."""
+    parts: tuple[str, ...]
+    """What to unpack there, unless `PrepareUpdate` has done that. Empty if it is the root file system that the host has."""
+    config: bytes = field(repr=False)
+    """The image's configuration of containerd, rendered for this host."""
 
 
 @operation(script="op_repair_kernel", repeatable=True, secrets={}, unit="", destroys=None)

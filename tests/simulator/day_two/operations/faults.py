@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from sealcluster.api.conditions import Reason
+from sealcluster.status.report import Report
 from simulator import add_ons, etcd_damage, lost_data
 from simulator.day_two.administrator import Administrator
 from simulator.day_two.lasting import Fault, has_reason, names_host, network_names
-from simulator.model import data_disks, lost_nodes
+from simulator.model import containerd, data_disks, lost_nodes
 from simulator.model.machine import Machine
 from simulator.model.sickness import INCURABLE, OF_PODS, SICKNESSES
 
@@ -152,6 +153,17 @@ async def close_tunnel(admin: Administrator) -> None:
 async def stop_forwarding(admin: Administrator) -> None:
     """Let a hardening agent keep one host from forwarding."""
     _break_pod_traffic(admin, admin.model.control_planes.pod_network.not_forwarding, "does not forward")
+
+
+async def break_drop_in(admin: Administrator) -> None:
+    """Give one host a drop-in with which its containerd must not restart. It is corrected once it holds something up."""
+    files, path = admin.model.machine(admin.any_host()).files, f"{containerd.DROP_INS}/theirs.toml"
+    files.write(path, containerd.WITHOUT_CRI)
+
+    def names_file(report: Report) -> bool:
+        return any(path in problem.message for problem in report.problems)
+
+    admin.faults.append(Fault(f"{path} is faulty", names_file, lambda: files.remove(path), is_wanted=True))
 
 
 async def close_kubelet_port(admin: Administrator) -> None:

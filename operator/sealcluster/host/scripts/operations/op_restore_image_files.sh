@@ -1,5 +1,5 @@
 # Installs files of the image again that are missing or empty, and programs that are not executable. Anything else at these paths stays.
-# Uses: test_pod
+# Uses: test_pod containerd_config
 # Inputs: scripts plugins in/list
 
 # The pod network has put its own plugin into the same folder, with an init container. That runs again only in a new sandbox.
@@ -23,6 +23,20 @@ restore() {
 	done <"$1"
 }
 
+# Succeeds if containerd has started since its file was emptied or deleted, and so runs with its defaults.
+started_without_config() {
+	changed=$containerd_folder/config.toml
+	while [ ! -e "$changed" ]; do changed=${changed%/*}; done
+	# shellcheck disable=SC3013 # every sh of Linux has -nt
+	[ "$containerd_socket" -nt "$changed" ]
+}
+
+must_restart=''
+if grep -q ' /etc/containerd/config.toml$' in/list && [ ! -s "$containerd_folder/config.toml" ]; then
+	! started_without_config || must_restart=1
+	# While the lost file had somebody's edits, updates have left the image's version here.
+	[ ! -s "$S/image/config.new" ] || mv -f "$S/image/config.new" "$S/image/config.written" || fail "restoring config.toml: mv failed"
+fi
 awk -v plugins=" $plugins/" '{ print >(index($0, plugins) ? "in/plugins" : "in/others") }' in/list
 # The runtime may be among the others, and no sandbox stops without it.
 [ ! -s in/others ] || restore in/others
@@ -32,3 +46,7 @@ if [ -s in/plugins ]; then
 	restore in/plugins
 fi
 ! grep -q -F ' /etc/systemd/' in/list || systemctl daemon-reload || fail "restoring units: systemctl daemon-reload failed"
+# Containers outlive the restart. With a complaint it could do harm, and the next observation names that.
+if [ -n "$must_restart" ] && [ -z "$(containerd_complaint "${scripts%/*}")" ]; then
+	systemctl try-restart containerd.service || fail "restarting containerd with its restored configuration failed"
+fi

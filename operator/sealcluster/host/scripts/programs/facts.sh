@@ -3,8 +3,8 @@
 # Inputs: R N UNITS FILES DIRECTORIES PROBE NETWORK PORTS TOOLS MODULES WRITABLE WANT_ADDRESS WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
 # Uses: health mounts
 # Inputs: STATIC_PODS PROXIES REGISTRY WANT_POD POD_WAIT
-# Uses: image_content
-# Inputs: IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
+# Uses: image_content containerd_config
+# Inputs: IMAGE_ROOT IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
 # Uses: next_boot
 # Inputs: WANT_NEXT_BOOT
 section date
@@ -220,6 +220,7 @@ fi 2>/dev/null
 
 if [ -n "$IMAGE_SETTINGS" ] && [ -n "$is_node" ]; then
 	describe_content "$IMAGE_SOURCES" "$IMAGE_TEXTS" "$IMAGE_SETTINGS" "$IMAGE_NAMES" "$IMAGE_MODULES" 2>/dev/null
+	describe_containerd "$IMAGE_ROOT" 2>/dev/null
 fi
 
 if [ -n "$DIRECTORIES" ]; then

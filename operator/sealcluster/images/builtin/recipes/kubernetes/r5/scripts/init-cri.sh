@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # init-cri.sh REGISTRY_DOMAIN REGISTRY_PORT: installs and starts containerd. Idempotent.
 . ./common.sh
+. ./stage-containerd.sh
 
 domain=${1:-sealos.hub}
 port=${2:-5000}
-config=/etc/containerd/config.toml
-drop_in=/etc/containerd/conf.d/00-sealcluster.toml
 next=$STATE/containerd.next
 profile=cri-containerd.apparmor.d
 profiles=/sys/kernel/security/apparmor/profiles
@@ -60,40 +59,33 @@ configuration() {
     -e "s/restrict_oom_score_adj = \"auto\"/restrict_oom_score_adj = $restrict/" "$ROOTFS/etc/config.toml"
 }
 
-# Succeeds if somebody has changed the configuration since this script wrote it, as installers of GPU runtimes do.
-edited() {
-  [ -f "$config" ] && [ -f "$STATE/config.written" ] && ! earlier_image &&
-    ! cmp -s "$config" "$STATE/config.written" && ! cmp -s "$config" "$STATE/config.new"
-}
-
-# Writes the files that containerd is to get into $next, where they can be checked.
-prepare_configuration() {
-  rm -rf "$next"
-  (umask 077 && mkdir -p "$next/conf.d" && : >"$STATE/config.new")
-  configuration >"$STATE/config.new"
-  if ! edited; then
-    cp "$STATE/config.new" "$next/config.toml"
-    return
-  fi
-  cp "$config" "$next/config.toml"
-  if [[ $("$ROOTFS/cri/bin/containerd" --version) == *\ v1.* ]]; then
-    # In containerd 1, a drop-in would replace the whole section of the CRI plugin, and with it the additions.
-    log "$config was edited and stays as it is; the image's version is $STATE/config.new"
-  else
-    log "$config was edited and stays; the image's settings are in $drop_in"
-    grep -v '^imports = ' "$STATE/config.new" >"$next/conf.d/${drop_in##*/}"
-    grep -q '^ *imports *=' "$config" || sed -i '1i imports = ["/etc/containerd/conf.d/*.toml"]' "$next/config.toml"
-  fi
+# Gives the drop-ins of others the pause image. They stay theirs: with their owner and mode, and after the host is released.
+update_drop_ins() {
+  local file real
+  for file in "${drop_in%/*}"/*.toml; do
+    [ -f "$file" ] || continue
+    if with_pause_image "$STATE/config.new" "$file" | cmp -s - "$file"; then continue; fi
+    real=$(readlink -f "$file")
+    cp -a "$real" "$real.sealcluster"
+    with_pause_image "$STATE/config.new" "$real" | dd of="$real.sealcluster" conv=fsync status=none
+    mv -f "$real.sealcluster" "$real"
+    log "updated the pause image in $file"
+  done
 }
 
 put_configuration() {
-  if ! edited; then
-    put cri "$STATE/config.new" "$config" 0600
-    rm -f "$drop_in"
-    mv "$STATE/config.new" "$STATE/config.written"
-  elif [ -f "$next/conf.d/${drop_in##*/}" ]; then
+  if [ -f "$next/conf.d/${drop_in##*/}" ]; then
     put cri "$next/conf.d/${drop_in##*/}" "$drop_in" 0600
+  else
+    rm -f "$drop_in"
+  fi
+  update_drop_ins
+  if edited "$STATE/config.new"; then
+    log "$config was edited and stays; the image's version is $STATE/config.new"
     cmp -s "$next/config.toml" "$config" || put cri "$next/config.toml" "$config" 0600
+  else
+    put cri "$STATE/config.new" "$config" 0600
+    mv "$STATE/config.new" "$STATE/config.written"
   fi
 }
 
@@ -125,8 +117,9 @@ take_over
 # From here on there is something to clean, even if the check below fails.
 touch "$STATE/cri.files"
 trap 'rm -rf "$next"' EXIT
-prepare_configuration
-bash check-containerd.sh "$ROOTFS/cri/bin/containerd" "$STATE/config.new" "${config%/*}" "$next"
+(umask 077 && : >"$STATE/config.new")
+configuration >"$STATE/config.new"
+stage_configuration "$STATE/config.new" "$next"
 note_stale_profile
 put_programs cri "$ROOTFS/cri/bin" /usr/bin
 put_programs cri "$ROOTFS/cni/bin" /opt/cni/bin

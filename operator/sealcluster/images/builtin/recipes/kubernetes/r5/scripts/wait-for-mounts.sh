@@ -10,9 +10,13 @@ record=/etc/kubernetes-mounts/$unit
 ignored=/etc/kubernetes/ignored-mounts
 
 containerd_directory() {
-  local config=/etc/containerd/config.toml root=
-  [ ! -r $config ] || root=$(sed -n -E "/^ *\[/q; s/^ *root *= *[\"']([^\"']+).*/\1/p" $config)
-  printf '%s\n' "${root:-/var/lib/containerd}"
+  local file found root=/var/lib/containerd
+  for file in /etc/containerd/config.toml /etc/containerd/conf.d/*.toml; do
+    [ -f "$file" ] || continue
+    found=$(sed -n -E "/^ *\[/q; s/^ *root *= *[\"']([^\"']+).*/\1/p" "$file")
+    root=${found:-$root}
+  done
+  printf '%s\n' "$root"
 }
 
 etcd_directories() {

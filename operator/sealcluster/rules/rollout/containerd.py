@@ -1,0 +1,61 @@
+"""Decide whether a host may be drained with the configuration that its containerd has, or is about to get."""
+
+from collections.abc import Iterator
+
+from sealcluster.api.conditions import Reason
+from sealcluster.core import paths
+from sealcluster.core.digest import digest
+from sealcluster.core.host_view import HostView
+from sealcluster.core.image_content import data_directory
+from sealcluster.core.journal_steps import ROOTFS_PARTS_JOB
+from sealcluster.core.ops import Job, TryContainerd
+from sealcluster.core.plan import Problem
+from sealcluster.core.view import ClusterView
+from sealcluster.rules.distribute_rootfs import next_rootfs, parts_digest
+from sealcluster.rules.rollout.progress import spec_changed
+from sealcluster.rules.rootfs_files import rootfs_files
+
+TRIAL_JOB = "try-containerd"
+_CONFIG = "etc/config.toml"
+"""containerd's configuration in a root file system."""
+
+
+def containerd_obstacles(view: ClusterView, host: HostView, phase: str) -> Iterator[Problem]:
+    """Yield why containerd would not return with its pods from the update or the reboot for which the host waits."""
+    if host.facts is None or host.foreign:  # a conversion has checks of its own
+        return
+    found = host.facts.content.containerd
+    if host.name in view.updates.outdated:
+        current = found.root_in_use or found.root_of_image
+        wanted = data_directory(_next_configuration(view, host).decode())
+        # If the image's file stays as it is, so does a directory that a file of the host has chosen.
+        is_moved = wanted not in ("", current, found.root_of_image)
+        if current and is_moved:
+            text = f"{host.name} cannot be updated: criData would change from {current} to {wanted}, so containerd would lose its pods and images"
+            remedy = f"set criData: {current} in this host's env. For more room, move the data to a disk that you mount at {current}"
+            yield Problem(Reason.INVALID_SPEC, text, host.name, phase, remedy)
+    # A change of the spec is not held, because it may be what corrects the file.
+    elif found.breaks_at_restart and not spec_changed(view, host):
+        yield Problem(Reason.DRIFT_FOUND, f"{host.name} is not rebooted: {found.complaint}", host.name, phase, found.remedy)
+
+
+def trial_job(view: ClusterView, host: HostView) -> Job | None:
+    """Return the job that tries the next containerd with its files, or None if those are only the image's own."""
+    if host.facts is None or host.foreign or host.name not in view.updates.outdated:
+        return None
+    content = host.facts.content
+    is_changed_by_spec = content.listed and any(config.path.startswith(_CONFIG) for config in view.spec.configs)
+    if not content.containerd.customised and not is_changed_by_spec:
+        return None
+    config = _next_configuration(view, host)
+    if host.done(ROOTFS_PARTS_JOB, parts_digest(view, host)):
+        op = TryContainerd(paths.rootfs(view.name), (), config)
+    else:
+        ahead = next_rootfs(view, host)
+        op = TryContainerd(ahead.directory, ahead.parts, config)
+    return Job(TRIAL_JOB, digest(*op.parts, config), op, timeout=600)
+
+
+def _next_configuration(view: ClusterView, host: HostView) -> bytes:
+    """Return containerd's file as the spec renders it for this host; empty if the images have no template of it."""
+    return next((file.content for file in rootfs_files(view, host) if file.path == _CONFIG), b"")

@@ -1,0 +1,81 @@
+"""No host is drained for an update or a reboot from which its containerd would not return with its pods."""
+
+from dataclasses import replace
+
+import pytest
+
+from sealcluster.api.conditions import ConditionType
+from sim.simulate import cluster, simulate
+from sim.updates.common import MINUTE, Watch, images, push, versions
+from simulator.model.catalog import rootfs
+from simulator.model.containerd import DROP_INS, WITHOUT_CRI
+from simulator.model.machine import REBOOT_REQUIRED
+
+HOSTS = ("m1", "w1")
+THEIRS = f"{DROP_INS}/theirs.toml"
+
+
+async def refusal(sim, words):
+    report = await sim.until(lambda r: any(words in problem.message for problem in r.problems), 30 * MINUTE)
+    return next(problem for problem in report.problems if words in problem.message)
+
+
+@pytest.mark.parametrize("name", HOSTS)
+def test_a_faulty_drop_in_is_named_and_holds_an_upgrade_before_the_drain_until_it_is_corrected(name):
+    async def scenario(sim):
+        await sim.settled()
+        watch = Watch(sim)
+        sim.machine(name).files.write(THEIRS, WITHOUT_CRI)
+        await sim.until(lambda r: f"{name}: {THEIRS}" in r.assessment.details[ConditionType.DRIFTED].message, 2 * MINUTE)
+        push(sim, "v1.35.1")
+        sim.submit(cluster(*HOSTS, images=images("v1.35.1")))
+        problem = await refusal(sim, THEIRS)
+        assert (problem.host, problem.remedy) == (name, "correct or remove the file")
+        assert name not in watch.order
+        sim.machine(name).files.write(THEIRS, b"version = 2\n")
+        await sim.settled()
+        assert versions(sim)[name] == {"v1.35.1"}
+        watch.stop()
+
+    simulate(cluster(*HOSTS), scenario)
+
+
+def test_a_faulty_drop_in_holds_a_reboot():
+    async def scenario(sim):
+        await sim.settled()
+        machine, watch = sim.machine("w1"), Watch(sim)
+        boots = machine.boots
+        machine.files.write(THEIRS, WITHOUT_CRI)
+        machine.files.write(REBOOT_REQUIRED, b"")
+        await refusal(sim, f"w1 is not rebooted: {THEIRS}")
+        assert watch.order == []
+        machine.files.remove(THEIRS)
+        await sim.until(lambda r: r.ready and machine.boots > boots)
+        watch.stop()
+
+    simulate(cluster(*HOSTS, rollout={"reboot": "IfRequired"}), scenario)
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [{"env": {"criData": "/disk"}}, {"configs": [{"path": "etc/config.toml.tmpl", "strategy": "override", "data": "root = '/disk'\n"}]}],
+    ids=["env", "configs"],
+)
+def test_another_data_directory_is_refused_before_any_drain_and_another_spelling_is_not(edit):
+    def spec(**more):
+        return cluster(*HOSTS, images=images("v1.34.5"), **{"env": {"criData": "/data"}, **more})
+
+    async def scenario(sim):
+        built = rootfs(images("v1.34.5")[0]["ref"], version="v1.34.5")
+        sim.images.add(replace(built, info=replace(built.info, templates={"etc/config.toml.tmpl": 'root = "{{ .criData }}"\n'})))
+        await sim.settled()
+        watch = Watch(sim)
+        sim.submit(spec(**edit))
+        problem = await refusal(sim, "criData would change from /data to /disk")
+        assert "set criData: /data " in problem.remedy
+        await sim.apply(spec())
+        assert watch.order == []
+        await sim.apply(spec(env={"criData": "/data/"}))
+        watch.stop()
+
+    simulate(spec(), scenario)
