@@ -117,6 +117,11 @@ class DriftedFile:
     """The path of an intact copy on the host; empty if there is none."""
     mode: int = 0o644
 
+    @property
+    def is_way_to_registry(self) -> bool:
+        """True for a hosts.toml. It also counts as missing if it lacks the cluster's registry or its current login."""
+        return self.path.endswith("/hosts.toml")
+
 
 @dataclass(frozen=True, slots=True)
 class KernelSetting:

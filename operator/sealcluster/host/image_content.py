@@ -53,9 +53,12 @@ def parse_content(lines: Lines, rootfs: str, *, shared_kernel: bool) -> ContentF
     """Return what the host has of the list."""
     recorded = set(_rows(lines("image-list"), rf".*/(\w+)\.files:({_PATH})"))
     unloaded = _rows(lines("unloaded-modules"), rf"({'|'.join(NEEDED_MODULES)}) ?\.?({_PATH}|)")
+    files = {file.path: file for file in _drifted_files(lines, rootfs, recorded)}
+    for path, copy in _rows(lines("containerd-cut-off")[:2], rf"({_PATH}/hosts\.toml) ?({_PATH}|)"):
+        files[path] = DriftedFile(path, "cri", missing=True, source=copy, mode=0o600)
     return ContentFacts(
         listed=bool(recorded),
-        files=tuple(_drifted_files(lines, rootfs, recorded)),
+        files=tuple(files.values()),
         settings=tuple(_settings(lines)),
         unloaded=tuple({row[0]: row[1] for row in unloaded}.items()),
         shared_kernel=shared_kernel,

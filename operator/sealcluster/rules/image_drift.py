@@ -36,6 +36,8 @@ SHOWN = 3
 REPAIRED = "it is being repaired"
 KEPT = "it stays as it is"
 NO_COPY = "the host has no copy of it"
+CUT_OFF = "does not lead to the cluster's registry"
+RESTORE_BY_HAND = "copy the file from an intact host, or from Spegel's certs.d/_backup; from recipe 5 on, it is repaired"
 READ_ONLY = "it cannot be written on this host"
 CORRECT_FILE = "correct that file, or it undoes the setting again"
 
@@ -200,7 +202,11 @@ def _compare_files(view: ClusterView, host: HostView, found: ImageDrift) -> None
     has_registry = view.has_registry(host) and host.done(REGISTRY_JOB)
     files = [file for file in facts.content.files if has_registry or file.part != REGISTRY_PART]
     found.files = [file for file in files if file.missing and file.source]
-    found.findings += [(what, REPAIRED) for what in _describe_missing(found.files)]
+    found.findings += [
+        (f"{file.path} {CUT_OFF}", REPAIRED if file.source else RESTORE_BY_HAND) for file in files if file.is_way_to_registry
+    ]
+    files = [file for file in files if not file.is_way_to_registry]
+    found.findings += [(what, REPAIRED) for what in _describe_missing([file for file in found.files if file in files])]
     found.findings += [(f"{file.path} is missing", NO_COPY) for file in files if file.missing and not file.source]
     if facts.after(INIT_SCRIPT, ROOTFS_FILES_JOB):
         found.findings += [(f"{file.path} is not the image's", KEPT) for file in files if not file.missing]

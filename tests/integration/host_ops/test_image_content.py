@@ -2,10 +2,12 @@
 
 import os
 import shutil
+import tomllib
 from dataclasses import replace
 
 import pytest
 
+from labkit.containerd_edits import CERTS, SPEGEL
 from sealcluster.core.image_content import CONTAINERD_FILE, FORWARDING, STATE, SYSCTL_FILE, KernelSetting, read_complaint
 from sealcluster.core.ops import ReleaseHost, RepairKernel, RestoreImageFiles, TryContainerd
 from sealcluster.core.paths import IMAGE_LINKS
@@ -95,6 +97,37 @@ async def test_containerds_lost_file_is_restored_and_only_a_containerd_that_runs
     host.box.tool("systemctl", f'#!/bin/sh\n[ "$1" != try-restart ] || exec echo "$2" >{calls}\n{others}')
     await done(host, RestoreImageFiles(ROOT, lost))
     assert (host.file(CONTAINERD_FILE).read_text(), "containerd" in calls.read_text()) == ("ours", has_started_since)
+
+
+DEFAULT, OF_REGISTRY = f"{CERTS}/_default/hosts.toml", f"{CERTS}/sealos.hub:5000/hosts.toml"
+URL, MIRROR = "https://sealos.hub:5003", "http://127.0.0.1:30020"
+WAY = f'[host."{URL}"]\n  ca = "/ca.crt"\n  [host."{URL}".header]\n    Authorization = "Basic new"\n'
+
+
+@pytest.mark.parametrize(
+    ("present", "servers"),
+    [
+        (SPEGEL, [MIRROR, URL]),
+        (WAY.replace("new", "old").replace('"', "'") + SPEGEL, [URL, MIRROR]),
+        (f"{SPEGEL}\n[host]\n{WAY.replace(URL, 'http://sealos.hub:5000')}".replace("\n", "\r\n"), [MIRROR, URL]),
+        ("\0" * 99, [URL]),
+    ],
+    ids=["spegel", "former-login", "former-url", "zeros"],
+)
+async def test_the_way_to_the_clusters_registry_is_restored_beside_the_mirrors_of_others(host, present, servers):
+    write(host, {f"{STATE}/cri.files": f"{DEFAULT}\n{OF_REGISTRY}\n", DEFAULT: present})
+    write(host, {f"{STATE}/hosts-{name}.toml": WAY for name in ("_default", "sealos.hub:5000")})
+    write(host, {f"{ROOT}/scripts/merge-hosts.sh": load_recipe().paths["scripts/merge-hosts.sh"].read_text()})
+    await done(host, RestoreImageFiles(ROOT, (await content(host)).files))
+    found = tomllib.loads(host.file(DEFAULT).read_text())["host"]
+    assert (list(found), found[URL]) == (servers, tomllib.loads(WAY)["host"][URL])
+    assert (host.file(OF_REGISTRY).read_text(), host.file(DEFAULT).stat().st_mode & 0o777) == (WAY, 0o600)
+    assert await drifted(host) == {}
+
+
+async def test_with_an_earlier_recipe_a_lost_way_to_the_registry_is_only_named(host):
+    write(host, {f"{STATE}/cri.files": f"{DEFAULT}\n{OF_REGISTRY}\n", DEFAULT: SPEGEL, OF_REGISTRY: WAY})
+    assert await drifted(host) == {DEFAULT: (True, False)}
 
 
 async def test_the_trial_of_containerd_tells_a_verdict_from_a_failure(host):

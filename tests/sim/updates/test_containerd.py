@@ -8,7 +8,7 @@ from sealcluster.api.conditions import ConditionType
 from sim.simulate import cluster, simulate
 from sim.updates.common import MINUTE, Watch, images, push, versions
 from simulator.model.catalog import rootfs
-from simulator.model.containerd import DROP_INS, WITHOUT_CRI
+from simulator.model.containerd import DROP_INS, HOSTS_TOML, ONLY_A_MIRROR, WITHOUT_CRI
 from simulator.model.machine import REBOOT_REQUIRED
 
 HOSTS = ("m1", "w1")
@@ -35,6 +35,24 @@ def test_a_faulty_drop_in_is_named_and_holds_an_upgrade_before_the_drain_until_i
         sim.machine(name).files.write(THEIRS, b"version = 2\n")
         await sim.settled()
         assert versions(sim)[name] == {"v1.35.1"}
+        watch.stop()
+
+    simulate(cluster(*HOSTS), scenario)
+
+
+def test_a_host_that_is_cut_off_from_the_registry_holds_an_upgrade():
+    async def scenario(sim):
+        await sim.settled()
+        watch = Watch(sim)
+        intact = sim.machine("w1").files.read(HOSTS_TOML)
+        sim.machine("w1").files.write(HOSTS_TOML, ONLY_A_MIRROR)
+        await sim.until(lambda r: f"{HOSTS_TOML} does not lead" in r.assessment.details[ConditionType.DRIFTED].message, 2 * MINUTE)
+        push(sim, "v1.35.1")
+        sim.submit(cluster(*HOSTS, images=images("v1.35.1")))
+        await refusal(sim, f"w1 cannot be upgraded: {HOSTS_TOML}")
+        assert watch.order == []
+        sim.machine("w1").files.write(HOSTS_TOML, intact)
+        await sim.settled()
         watch.stop()
 
     simulate(cluster(*HOSTS), scenario)

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import tomllib
 
-from sealcluster.core.image_content import ContainerdFacts
+from sealcluster.core.image_content import ContainerdFacts, DriftedFile
 from simulator.model.execution import Execution, Failed
 from simulator.model.machine import KUBELET_CONF, Machine
 
 DROP_INS = "/etc/containerd/conf.d"
+HOSTS_TOML = "/etc/containerd/certs.d/sealos.hub:5000/hosts.toml"
+ONLY_A_MIRROR = b"[host.'http://127.0.0.1:30020']"
 WITHOUT_CRI = b'disabled_plugins = ["io.containerd.grpc.v1.cri"]\n'
 """The one setting that harms the model's containerd."""
 REMEDY = "Correct or remove the file"
@@ -29,6 +31,11 @@ def observe(machine: Machine) -> ContainerdFacts:
     said = complaint(machine) if customised else ""
     of_image = _root_of_image(machine) if machine.containerd_root else ""
     return ContainerdFacts(machine.containerd_root, of_image, customised, customised, said, said and REMEDY.lower())
+
+
+def lost_ways(machine: Machine) -> tuple[DriftedFile, ...]:
+    """Return the hosts.toml that another tool has replaced. As before recipe 5, the model's images keep no copy of it."""
+    return (DriftedFile(HOSTS_TOML, "cri", missing=True),) if machine.files.read(HOSTS_TOML) == ONLY_A_MIRROR else ()
 
 
 def configure(run: Execution) -> None:

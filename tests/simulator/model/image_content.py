@@ -20,7 +20,7 @@ def observe(machine: Machine, rootfs: str) -> ContentFacts:
     files = tuple(DriftedFile(f"/usr/bin/{name}", "kubelet", True, source, PROGRAM_MODE) for name, source in sources.items())
     own = ((SYSCTL_FILE, 1),) if listed else ()
     forwarding = KernelSetting(FORWARDING, machine.forwarding, files=(*own, *machine.forwarding_files))
-    return ContentFacts(listed, files, (forwarding,), containerd=containerd.observe(machine))
+    return ContentFacts(listed, files + containerd.lost_ways(machine), (forwarding,), containerd=containerd.observe(machine))
 
 
 @simulates(RestoreImageFiles, seconds=(0.1, 3.0))

@@ -6,12 +6,14 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
-from sealcluster.core.image_content import data_directory
+from sealcluster.core.image_content import ContainerdFacts, data_directory
 from sealcluster.core.journal_steps import ROOTFS_PARTS_JOB
 from sealcluster.core.ops import Job, TryContainerd
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.distribute_rootfs import next_rootfs, parts_digest
+from sealcluster.rules.image_drift import CUT_OFF, RESTORE_BY_HAND
+from sealcluster.rules.kubernetes_versions import needs_kubeadm
 from sealcluster.rules.rollout.progress import spec_changed
 from sealcluster.rules.rootfs_files import rootfs_files
 
@@ -26,17 +28,28 @@ def containerd_obstacles(view: ClusterView, host: HostView, phase: str) -> Itera
         return
     found = host.facts.content.containerd
     if host.name in view.updates.outdated:
-        current = found.root_in_use or found.root_of_image
-        wanted = data_directory(_next_configuration(view, host).decode())
-        # If the image's file stays as it is, so does a directory that a file of the host has chosen.
-        is_moved = wanted not in ("", current, found.root_of_image)
-        if current and is_moved:
-            text = f"{host.name} cannot be updated: criData would change from {current} to {wanted}, so containerd would lose its pods and images"
-            remedy = f"set criData: {current} in this host's env. For more room, move the data to a disk that you mount at {current}"
-            yield Problem(Reason.INVALID_SPEC, text, host.name, phase, remedy)
+        yield from _moved_data(view, host, found, phase)
+        # kubeadm needs its container images before the init script writes these files again.
+        lost = [file.path for file in host.facts.content.files if file.is_way_to_registry and not file.source]
+        if lost and needs_kubeadm(view, host):
+            yield Problem(Reason.DRIFT_FOUND, f"{host.name} cannot be upgraded: {lost[0]} {CUT_OFF}", host.name, phase, RESTORE_BY_HAND)
     # A change of the spec is not held, because it may be what corrects the file.
     elif found.breaks_at_restart and not spec_changed(view, host):
         yield Problem(Reason.DRIFT_FOUND, f"{host.name} is not rebooted: {found.complaint}", host.name, phase, found.remedy)
+
+
+def _moved_data(view: ClusterView, host: HostView, found: ContainerdFacts, phase: str) -> Iterator[Problem]:
+    """Yield a problem if the update gives containerd another data directory."""
+    current = found.root_in_use or found.root_of_image
+    if not current:
+        return
+    wanted = data_directory(_next_configuration(view, host).decode())
+    # If the image's file stays as it is, so does a directory that a file of the host has chosen.
+    if wanted in ("", current, found.root_of_image):
+        return
+    text = f"{host.name} cannot be updated: criData would change from {current} to {wanted}, so containerd would lose its pods and images"
+    remedy = f"set criData: {current} in this host's env. For more room, move the data to a disk that you mount at {current}"
+    yield Problem(Reason.INVALID_SPEC, text, host.name, phase, remedy)
 
 
 def trial_job(view: ClusterView, host: HostView) -> Job | None:

@@ -58,8 +58,47 @@ remembered_complaint() {
 	printf '%s\n' "$complaint"
 }
 
+# has_text <file> <text>: like grep, but without a process, whose arguments would show a login.
+has_text() {
+	[ -f "$1" ] || return 1
+	while read -r line || [ -n "$line" ]; do
+		case $line in '#'*) ;; *"$2"*) return 0 ;; esac
+	done <"$1"
+	return 1
+}
+
+# has_our_servers <hosts.toml> <our copy of it>: other tools change quotes and indentation, so only the values are compared.
+has_our_servers() {
+	while IFS='"' read -r key value _; do
+		case $key in
+		*'#'*) ;;
+		*'[host.' | *'Authorization = ' | *'ca = ') has_text "$1" "$value" || return 1 ;;
+		esac
+	done <"$2"
+}
+
+# describe_ways_to_registry <root file system>: prints each hosts.toml of the image that no longer leads to the cluster's registry, and our copy of it.
+describe_ways_to_registry() {
+	section containerd-cut-off
+	[ -r "$S/image/cri.files" ] || return 0
+	server=''
+	while read -r path; do
+		case $path in /etc/containerd/certs.d/*:*/hosts.toml) server=${path#*/certs.d/} && server=${server%/*} ;; esac
+	done <"$S/image/cri.files"
+	[ -n "$server" ] || return 0
+	for name in _default "$server"; do
+		path=/etc/containerd/certs.d/$name/hosts.toml copy=$S/image/hosts-$name.toml
+		if [ -s "$copy" ] && [ -f "$R$1/scripts/merge-hosts.sh" ]; then
+			has_our_servers "$R$path" "$copy" || printf '%s %s\n' "$path" "${copy#"$R"}"
+		else
+			has_text "$R$path" "//${server%:*}:" || printf '%s\n' "$path"
+		fi
+	done
+}
+
 # describe_containerd <root file system>
 describe_containerd() {
+	describe_ways_to_registry "$1"
 	# Each container has a link into the data directory with which it was started.
 	section containerd-work
 	for link in "$R"/run/containerd/io.containerd.runtime.v2.task/k8s.io/*/work; do

@@ -1,4 +1,5 @@
 # Installs files of the image again that are missing or empty, and programs that are not executable. Anything else at these paths stays.
+# A hosts.toml of somebody else gets the cluster's registry in addition.
 # Uses: test_pod containerd_config
 # Inputs: scripts plugins in/list
 
@@ -14,7 +15,13 @@ restore() {
 	while read -r part mode source target; do
 		if [ "$mode" = 0755 ] && { [ ! -s "$R$target" ] || [ -z "$(find -L "$R$target" -perm -u+x)" ]; }; then rm -f "$R$target"; fi
 		if [ -f "$R$target" ] && [ ! -s "$R$target" ]; then rm -f "$R$target"; fi
-		[ ! -e "$R$target" ] || continue
+		case $target in
+		*/hosts.toml)
+			(umask 077 && bash "$R$scripts/merge-hosts.sh" "$R$source" "$R$target" >in/merged) || fail "adding the cluster's registry to $target failed"
+			source=${d#"$R"}/in/merged
+			;;
+		*) [ ! -e "$R$target" ] || continue ;;
+		esac
 		# The image's own function keeps the records by which its clean script removes the file, and sets the label for SELinux.
 		# shellcheck disable=SC2016 # bash expands them
 		(cd "$R$scripts" && bash -e -c '. ./files.sh; log() { :; }; STATE=$0; put "$@"' "$S/image" "$part" "$R$source" "$R$target" "$mode") </dev/null &&
