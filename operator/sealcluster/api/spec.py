@@ -159,6 +159,12 @@ class SealClusterSpec(ApiModel):
         """The health checks in force."""
         return self.health_checks or ALL_CHECKS
 
+    @property
+    def pull_port(self) -> int:
+        """The port at which hosts pull from the cluster's registry over TLS."""
+        unused = (port for port in (5003, 5004, 5005) if port not in (self.registry.port, self.endpoint.port))
+        return self.registry.pull_port or next(unused)
+
     def control_plane(self) -> tuple[Host, ...]:
         """Returns the control-plane hosts, in the order of spec.hosts."""
         return tuple(host for host in self.hosts if host.is_control_plane)
@@ -192,6 +198,10 @@ class SealClusterSpec(ApiModel):
         """Returns kind and name of each Secret and ConfigMap that the spec refers to, without duplicates."""
         staying = self.model_copy(update={"images": tuple(image for image in self.images if not image.is_removed)})
         return tuple(dict.fromkeys((kind, name) for _, kind, name in references_in(staying)))
+
+    def needed_objects(self) -> tuple[tuple[str, str], ...]:
+        """Returns those of `referenced_objects` that an existing cluster needs. Its records have the CAs."""
+        return self.model_copy(update={"certificates": Certificates()}).referenced_objects()
 
     def entries_with_values_from(self, place: tuple[str, str, str]) -> list[str]:
         """Returns the names of the images that take values from this key of a Secret or ConfigMap."""

@@ -55,11 +55,14 @@ OPERATIONS: dict[str, Operation] = {
     "refused-logins": Operation(updates.break_logins, weight=0.5),
     "removed-logins": Operation(updates.remove_logins, after=("logins",), weight=0.3),
     "new-recipe": Operation(updates.new_recipe, (Origin.BUILT_IN,)),
+    "registry-tls": Operation(updates.pull_over_tls, (Origin.BUILT_IN,), once=True, weight=4),
+    "plain-registry": Operation(updates.pull_without_tls, (Origin.BUILT_IN,), after=("registry-tls",), weight=0.3),
     "convert": Operation(updates.convert, (Origin.ADOPTED,), once=True, weight=15),
     # requests
     "snapshots": Operation(requests.take_snapshots),
     "restore": Operation(requests.restore, weight=2),
     "rotate-authorities": Operation(requests.rotate_authorities),
+    "custom-ca": Operation(requests.change_to_custom_ca, origins=(Origin.PLAIN, Origin.FLANNEL, Origin.BUILT_IN), weight=0.5),
     "rotate-key": Operation(requests.rotate_key),
     "delete": Operation(requests.delete, once=True, is_last=True, weight=2),
     # hosts
