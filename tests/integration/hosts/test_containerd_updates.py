@@ -6,12 +6,13 @@ The host is a mount namespace whose changes stay in memory. containerd only merg
 import os
 import re
 import subprocess
+import tomllib
 from pathlib import Path
 
 import pytest
 import yaml
 
-from labkit.containerd_edits import GPU_FILE, nvidia_drop_in
+from labkit.containerd_edits import CERTS, CONFIG, GPU_FILE, SPEGEL, nvidia_drop_in
 from labkit.recipes import copy_recipe
 from sealab.debian import containerd_17
 from sealab.gobuild import binary
@@ -21,7 +22,7 @@ from sealcluster.render.gotemplate.template import render
 
 pytestmark = [pytest.mark.privileged, pytest.mark.binaries, pytest.mark.timeout(900)]
 
-ROOT, CONFIG, THEIRS = "/var/lib/rootfs", "/etc/containerd/config.toml", "/etc/containerd/conf.d/theirs.toml"
+ROOT, THEIRS = "/var/lib/rootfs", "/etc/containerd/conf.d/theirs.toml"
 TASK = "io.containerd.runtime.v2.task/k8s.io/5f0c"
 NAMESPACE = """
 mount -t tmpfs none /run
@@ -85,10 +86,13 @@ class Host:
         return refusal
 
     def observe(self):
+        return self.content().containerd
+
+    def content(self):
         prelude = 'R= S=/var/lib/sealcluster\nsection() { echo "@@$1"; }\n'
         output = self.run(f"{prelude}{source('containerd_config')}\ndescribe_containerd {ROOT}").stdout
         sections = {lines[0]: lines[1:] for lines in map(str.splitlines, output.split("@@")[1:])}
-        return parse_content(lambda title: sections.get(title, []), ROOT, shared_kernel=True).containerd
+        return parse_content(lambda title: sections.get(title, []), ROOT, shared_kernel=True)
 
     def merged(self):
         return self.run("containerd config dump").stdout
@@ -185,3 +189,18 @@ def test_an_observation_asks_containerd_only_after_a_change(host):
     assert [asks(), asks()] == [("", True), ("", False)]
     host.write("/run/uptime", "1600.0 0\n")
     assert asks() == ("", True)
+
+
+@pytest.mark.parametrize("host", [2], indirect=True)
+def test_spegels_mirror_outlasts_an_update_and_the_change_to_tls_and_the_former_login_does_not(host):
+    default = f"{CERTS}/_default/hosts.toml"
+    assert host.content().files == ()
+    host.write(default, SPEGEL)
+    assert [(file.path, bool(file.source)) for file in host.content().files] == [(default, True)]
+    assert host.init() == ""
+    host.write("/etc/cluster-registry/pull-login", "reader:secret\n")
+    host.write("/etc/cluster-registry/port", "5003\n")
+    host.run("bash registry-hosts.sh sealos.hub:5000").check_returncode()
+    assert list(tomllib.loads(host.file(default).read_text())["host"]) == ["http://127.0.0.1:30020", "https://sealos.hub:5003"]
+    assert "http://" not in host.file(f"{CERTS}/sealos.hub:5000/hosts.toml").read_text()
+    assert host.content().files == ()

@@ -28,11 +28,13 @@ hosts_toml() {
   printf '  [host."%s".header]\n    Authorization = "Basic %s"\n' "$url" "$(printf '%s' "$login" | base64 -w 0)"
 }
 
-# put_registry SOURCE NAME
+# put_registry SOURCE NAME: writes a hosts.toml, in which the mirrors of others stay. Drift repair uses the copy of our part.
 put_registry() {
-  local text
-  text=$(hosts_toml "$1")
-  put_text cri "/etc/containerd/certs.d/$2/hosts.toml" 0600 <<<"$text"
+  local ours merged
+  ours=$(hosts_toml "$1")
+  merged=$(bash merge-hosts.sh - "/etc/containerd/certs.d/$2/hosts.toml" "$STATE/hosts-$2.toml" <<<"$ours")
+  put_text cri "/etc/containerd/certs.d/$2/hosts.toml" 0600 <<<"$merged"
+  put_text cri "$STATE/hosts-$2.toml" 0600 <<<"$ours"
 }
 
 if [ ! -e "$ROOTFS/etc/hosts.toml" ] || [ ! -e "$ROOTFS/etc/hosts-registry.toml" ]; then
