@@ -14,7 +14,7 @@ import shlex
 from collections.abc import Awaitable, Callable, Mapping
 
 from sealcluster.core.paths import PULL_UNIT
-from simulator.model import helm
+from simulator.model import containerd, helm
 from simulator.model.execution import Execution, Failed
 from simulator.model.registry_access import MIRRORS, point_containerd, serve
 
@@ -124,6 +124,7 @@ async def _install_registry(run: Execution, words: list[str], env: Mapping[str, 
 
 
 async def _install_containerd(run: Execution, words: list[str], env: Mapping[str, str]) -> None:
+    containerd.configure(run)
     domain, port = env.get("registryDomain", "sealos.hub"), env.get("registryPort", "5000")
     if words:
         point_containerd(run.machine, f"{domain}:{port}", env, knows_tls="tls" in words)
