@@ -93,6 +93,7 @@ VALUES: Mapping[str, Sequence[Any]] = {
     "endpoint.address": ["10.0.0.200", "10.0.0.201"],
     "endpoint.loadBalancer": ["lvscare", "haproxy"],  # the model has no external one
     "endpoint.loadBalancerImage": ["sealos.hub:5000/labring/lvscare:v4.3.7"],
+    "registry.pullPort": [5443],
     "registries[].name": ["quay.io"],
     "registries[].credentialsSecretRef": [{"name": "registry"}],
     "registries[].caFrom": [{"secretKeyRef": _key("public", "authority")}],
@@ -163,6 +164,7 @@ _MOVES = "the machine must move too, as in tests/sim/network"
 UNVARIED: Mapping[str, str] = {
     "adopt": "it needs a cluster of another tool, as in adopted_clusters.py",
     "images[].name": "another name is another add-on, and needs consent, as in entry_edits.py",
+    **dict.fromkeys((f"certificates.{name}SecretRef" for name in ("ca", "etcd", "proxy")), "an edit takes effect only with a rotation"),
     "images[].recipe": "only built-in images have one",
     "images[].intermediateRefs": "it names the path itself",
     "images[].chart": "it only says how an image is packed, which the simulation does not run",

@@ -155,6 +155,8 @@ class Machine:
     """Units and settings that another tool has left, by path."""
     others_files: set[str] = field(default_factory=set)
     """Paths of the files that people have put there."""
+    containerd_root: str = ""
+    """The data directory with which the image's script has started containerd; empty if the image names none."""
     needs_containerd: str = ""
     """A package that depends on that of containerd."""
     init_fails: bool = False
@@ -204,6 +206,7 @@ class Machine:
     sends_wrong_pieces: bool = False
     """True: other hosts that download parts from it get something else."""
     jobs: JobTable = field(default_factory=JobTable)
+    lacks_curl: bool = False
     registry: Registry = field(default_factory=Registry)
     manifest_copies: dict[str, bytes] = field(default_factory=dict)
     """Copies of the control plane's static pods as kubeadm wrote them."""

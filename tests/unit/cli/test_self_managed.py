@@ -16,11 +16,13 @@ from sealcluster.kube.client import KubeClient
 from sealcluster.kube.pivot import Handover, put_text
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.kube.secret_data import AGENT, IDENTITY
+from simulator.custom_cas import ROOT, issue
 from simulator.model.images import FAR, HELLO, NEWER, ModelImages
 from simulator.model.objects import ObjectApi
 from simulator.model.volumes import add_local_volume
 
 from .own_cluster import OPERATOR, OwnCluster, operator_image
+from .test_custom_cas import FIRST, NEXT, chain_on, option
 
 pytestmark = pytest.mark.scenarios
 
@@ -231,6 +233,19 @@ def test_commands_find_the_cluster_after_kubectl_has_replaced_its_authorities(lo
     succeeds(lone.cli("rotate-authorities", "--retire", "--yes"))
 
 
+def test_the_operator_inside_rotates_to_the_ca_that_a_command_supplies(own, tmp_path):
+    succeeds(own.cli.run("--self-managed", *option(tmp_path, FIRST)))
+    succeeds(own.cli("run", *option(tmp_path, NEXT)))
+    succeeds(own.cli("rotate-authorities", "--retire", "--yes"))
+    assert chain_on(own.cli.environment.model.machine("a")) == NEXT.pair[0]
+    refused = own.cli("rotate-authorities", "--retire", "--yes")
+    assert refused.code and "needs the next CA" in refused.err
+    third = issue("third", ROOT)
+    succeeds(own.cli("run", *option(tmp_path, third)))
+    assert chain_on(own.cli.environment.model.machine("a")) == third.pair[0], "the operator has kept the request"
+
+
+@pytest.mark.sampled
 def test_a_reset_is_refused_inside_and_done_from_outside(lone):
     lone.patch({"spec": {"deletionPolicy": "Reset"}})
     lone.run(KubeClient(lone.kube).delete(SEALCLUSTERS, "default", OPERATOR_NAMESPACE))
@@ -316,6 +331,7 @@ def test_a_mirror_that_only_this_computer_can_use_is_not_passed_on(own, mirror, 
     assert own.images.requests == 0
 
 
+@pytest.mark.sampled
 def test_the_command_line_brings_the_images_with_which_the_operator_upgrades_and_installs(own, monkeypatch):
     cut_off_operator(own, monkeypatch)
     succeeds(own.cli.run("--self-managed", "--mirror", "site.tar"))

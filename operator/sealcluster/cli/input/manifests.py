@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from sealcluster.api import InvalidSealCluster, SealCluster, SealClusterSpec, parse, validate
+from sealcluster.api.lifecycle import CA_KEYS
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input import text_files
 from sealcluster.cli.input.image_names import image_reference
@@ -20,7 +21,8 @@ from sealcluster.cli.input.variables import overridden_variables
 from sealcluster.core.api_server_files import check_text
 from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.identity import IDENTITY
-from sealcluster.readers import helm_differences, yaml_edit
+from sealcluster.pki.custom import read_custom
+from sealcluster.readers import der, helm_differences, yaml_edit
 from sealcluster.render.kubeadm.value_types import unknown_fields
 
 ReferencedData = Mapping[tuple[str, str], Mapping[str, str]]
@@ -133,6 +135,17 @@ def check_api_server_files(manifests: Manifests, *, may_be_in_use: bool) -> None
             check_text(spec, (kind, name, key), referenced[kind, name][key], may_be_in_use=may_be_in_use)
 
 
+def check_cas(manifests: Manifests) -> None:
+    """Raises TerminalError if the file brings a CA that no cluster can use. Its lifetime counts only when it takes effect."""
+    for name, secret in manifests.cluster.spec.certificates.ca_secrets.items():
+        if (data := manifests.referenced.get(("Secret", secret))) is not None:
+            certificate, key = (data.get(key, "") for key in CA_KEYS)
+            try:
+                read_custom(name, (certificate, key))
+            except TerminalError as error:
+                raise invalid_spec(f"reading tls.crt and tls.key of Secret {secret}: {error.message}", error.remedy) from None
+
+
 def warn_of_values(text: str, path: Path) -> None:
     """Warns of values in a readable file that Helm and kubectl would read otherwise."""
     if "values" in text:  # the comparison parses the text once more
@@ -180,14 +193,16 @@ def _data(document: Mapping[str, Any], source: str) -> dict[str, str]:
             f"reading {source}: {unknown[0]} is not a field of a {document['kind']}",
             f"put plain text under {plain}, and check the indentation",
         )
-    try:
-        decoded = {
-            key: base64.b64decode("".join(value.split()), validate=True).decode()
-            for key, value in _texts(document, encoded, source).items()
-        }
-    except ValueError:
-        # The decoder's own message would quote the value, which may be secret.
-        raise invalid_spec(f"reading {source}: its {encoded} is not base64-encoded text", f"put plain text under {plain}") from None
+    decoded = {}
+    for key, value in _texts(document, encoded, source).items():
+        content = b""
+        try:
+            content = base64.b64decode("".join(value.split()), validate=True)
+            decoded[key] = content.decode()
+        except ValueError:
+            # The decoder's own message would quote the value, which may be secret.
+            remedy = der.how_to_convert(content) or f"put plain text under {plain}"
+            raise invalid_spec(f"reading {source}: its {encoded} is not base64-encoded text", remedy) from None
     data = decoded | _texts(document, plain, source)
     if document["kind"] == "Secret" and IDENTITY in data:
         raise invalid_spec(f"reading {source}: a manifest cannot name local files", f"remove the key {IDENTITY}, and pass --key FILE")

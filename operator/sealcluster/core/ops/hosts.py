@@ -7,7 +7,7 @@ from dataclasses import field
 
 from sealcluster.core.authorisation import Loss
 from sealcluster.core.image_content import CNI_PLUGINS, DriftedFile
-from sealcluster.core.ops.declaration import Op, operation, secret_values
+from sealcluster.core.ops.declaration import Op, operation, secret_values, toml_secrets
 from sealcluster.core.ops.inputs import Certificate, Exports, File, Inputs, Program, Value, Words, checked_path, word, words
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT
 
@@ -114,6 +114,26 @@ class WriteRegistries(PutFiles):
     """Write and remove containerd's settings of registries. It refuses to replace a file that is not ours."""
 
 
+@operation(script="op_write_registry_access", repeatable=True, secrets={}, unit="registry-pull", destroys=None)
+class WriteRegistryAccess(Op):
+    """Write and remove a host's keys and logins of the cluster's registry. What the image has installed uses them at once."""
+
+    files: tuple[File, ...]
+    remove: tuple[str, ...]
+    root: str
+    server: str
+    """Domain and port, with which the names of the registry's images begin."""
+    config: str = ""
+    """Directory with the password file of the registry that takes pushes; empty if the host has none of ours."""
+    must_reach: tuple[str, ...] = ()
+    """Nothing changes unless the host can connect to each ``address:port``."""
+
+    def inputs(self) -> Inputs:
+        inputs = PutFiles(self.files, self.remove).inputs()
+        inputs.values |= {"root": self.root, "server": self.server, "config": self.config, "must_reach": " ".join(self.must_reach)}
+        return inputs
+
+
 @operation(script="op_write_balancer", repeatable=True, secrets={}, unit="kubelet", destroys=None)
 class WriteBalancer(Op):
     """Write the files of a worker's load balancer. A kubelet that is cut off from the API and does not end the former pod is restarted without it."""
@@ -193,6 +213,18 @@ class RestoreImageFiles(Op):
     def inputs(self) -> Inputs:
         rows = (words((file.part, f"{file.mode:04o}", checked_path(file.source), checked_path(file.path))) for file in self.files)
         return Inputs({"scripts": f"{self.root}/scripts", "plugins": CNI_PLUGINS}).put("in/list", "".join(f"{row}\n" for row in rows))
+
+
+@operation(script="op_try_containerd", repeatable=True, secrets={"config": toml_secrets}, unit="", destroys=None)
+class TryContainerd(Op):
+    """Ask the containerd of an update whether the cluster would work with the host's files. `read_complaint` reads the output."""
+
+    directory: str
+    """The update's root file system."""
+    parts: tuple[str, ...]
+    """What to unpack there, unless `PrepareUpdate` has done that. Empty if it is the root file system that the host has."""
+    config: bytes = field(repr=False)
+    """The image's configuration of containerd, rendered for this host."""
 
 
 @operation(script="op_repair_kernel", repeatable=True, secrets={}, unit="", destroys=None)
