@@ -110,7 +110,7 @@ class HostStatus(StatusModel):
     """Address of the host in the spec, or its last address if the host is being removed. With more than 200 hosts, omitted if the spec
     has it."""
 
-    roles: Annotated[tuple[Role, ...], Field(max_length=2)] | None = None
+    roles: Annotated[tuple[Role, ...], Field(max_length=3)] | None = None
     """Roles of the host in the spec, or its last roles if the host is being removed. With more than 200 hosts, omitted if the spec has
     them."""
 
@@ -149,7 +149,7 @@ class NodeCounts(StatusModel):
     """Deprecated: use controlPlane, which has the same value."""
 
     workers: Annotated[str, StringConstraints(max_length=16)] = "0/0"
-    """Ready and desired workers, such as 4/5."""
+    """Ready and desired workers outside the control plane, such as 4/5."""
 
     ready: Count = 0
     """Number of ready Nodes."""
@@ -433,6 +433,9 @@ class RequestStatus(StatusModel):
 
     message: Short | None = None
     """Why it waits or was refused."""
+
+    follow_up: Annotated[tuple[Short, ...], Field(max_length=40, json_schema_extra={"x-kubernetes-list-type": "atomic"})] | None = None
+    """What you must change yourself after a rotation of all keys."""
 
 
 class SealClusterStatus(StatusModel):

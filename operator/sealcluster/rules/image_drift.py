@@ -9,10 +9,12 @@ from dataclasses import dataclass, field
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.image_content import (
+    CONTAINERD_FILE,
     FORWARDING,
     REGISTRY_PART,
     SETTINGS,
     SYSCTL_FILE,
+    ContainerdFacts,
     ContentFacts,
     DriftedFile,
     KernelSetting,
@@ -34,6 +36,8 @@ SHOWN = 3
 REPAIRED = "it is being repaired"
 KEPT = "it stays as it is"
 NO_COPY = "the host has no copy of it"
+CUT_OFF = "does not lead to the cluster's registry"
+RESTORE_BY_HAND = "copy the file from an intact host, or from Spegel's certs.d/_backup; from recipe 5 on, it is repaired"
 READ_ONLY = "it cannot be written on this host"
 CORRECT_FILE = "correct that file, or it undoes the setting again"
 
@@ -198,10 +202,29 @@ def _compare_files(view: ClusterView, host: HostView, found: ImageDrift) -> None
     has_registry = view.has_registry(host) and host.done(REGISTRY_JOB)
     files = [file for file in facts.content.files if has_registry or file.part != REGISTRY_PART]
     found.files = [file for file in files if file.missing and file.source]
-    found.findings += [(what, REPAIRED) for what in _describe_missing(found.files)]
+    found.findings += [
+        (f"{file.path} {CUT_OFF}", REPAIRED if file.source else RESTORE_BY_HAND) for file in files if file.is_way_to_registry
+    ]
+    files = [file for file in files if not file.is_way_to_registry]
+    found.findings += [(what, REPAIRED) for what in _describe_missing([file for file in found.files if file in files])]
     found.findings += [(f"{file.path} is missing", NO_COPY) for file in files if file.missing and not file.source]
     if facts.after(INIT_SCRIPT, ROOTFS_FILES_JOB):
         found.findings += [(f"{file.path} is not the image's", KEPT) for file in files if not file.missing]
+    if not any(file.path == CONTAINERD_FILE for file in files):  # otherwise that is the cause
+        found.findings += _containerd_findings(facts.content.containerd)
+
+
+def _containerd_findings(containerd: ContainerdFacts) -> Iterator[tuple[str, str]]:
+    """Yield what the cluster lacks in containerd's merged configuration, with its remedy."""
+    if containerd.complaint:
+        restart = "" if containerd.unread else "; then restart containerd"
+        yield containerd.complaint, containerd.remedy + restart
+    # The image's check is not asked about the image's own file.
+    in_use, configured = containerd.root_in_use, containerd.root_of_image
+    runs_elsewhere = bool(in_use and configured) and in_use != configured
+    if runs_elsewhere and not containerd.customised:
+        remedy = f"set criData: {in_use} in this host's env, or reboot the host to do without those data"
+        yield f"containers run with their data in {in_use}, but {CONTAINERD_FILE} names {configured}", remedy
 
 
 def _describe_missing(files: list[DriftedFile]) -> Iterator[str]:

@@ -13,6 +13,7 @@ from urllib.parse import urlsplit
 import pytest
 import yaml
 
+from labkit import containerd_edits
 from labkit.built_in import HELLO, mirror_of
 from labkit.cluster import Cluster
 from labkit.firmware import firmware
@@ -143,9 +144,11 @@ def test_an_edit_drains_only_that_worker(here):
 
 def test_both_outlast_an_upgrade_that_changes_the_pause_image(here):
     former = assert_prepared(here, CHOSEN)
+    containerd_edits.add_gpu_runtime(here.lab.machines[PLAIN])
     assert "host script" not in command(here, "apply", version=KUBERNETES)
     new = assert_prepared(here, CHOSEN)
     assert "/pause:" in new and new != former
+    containerd_edits.assert_gpu_runtime_has_stayed(here.lab.machines[PLAIN], new)
 
 
 def test_a_replacement_gets_both(here):
@@ -154,7 +157,19 @@ def test_a_replacement_gets_both(here):
     assert_prepared(here, REPLACEMENT)
 
 
+def apply_to_both(here):
+    return command(here, "apply", version=KUBERNETES, workers=(PLAIN, REPLACEMENT), pool=(PLAIN, REPLACEMENT))
+
+
 def test_a_worker_that_gets_the_label_later_reboots_for_its_disk(here):
-    said = command(here, "apply", version=KUBERNETES, workers=(PLAIN, REPLACEMENT), pool=(PLAIN, REPLACEMENT))
+    said = apply_to_both(here)
     assert (drained(said), here.booted) == ([PLAIN], [CHOSEN, REPLACEMENT, PLAIN])
     assert_prepared(here, PLAIN)
+
+
+def test_the_registry_is_reached_again_after_spegels_edit(here):
+    containerd_edits.assert_repaired_after_spegel(here.lab.machines[REPLACEMENT], HELLO, lambda: apply_to_both(here))
+
+
+def test_an_emptied_configuration_of_containerd_is_restored(here):
+    containerd_edits.assert_repaired_after_empty_config(here.lab.machines[REPLACEMENT], lambda: apply_to_both(here))

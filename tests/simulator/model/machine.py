@@ -162,6 +162,8 @@ class Machine:
     """The text of each script of the user whose last run has succeeded, by journal step."""
     is_updated_alone: bool = False
     """True during an update at whose beginning no other Node took ordinary pods. One that joins meanwhile comes too late."""
+    containerd_root: str = ""
+    """The data directory with which the image's script has started containerd; empty if the image names none."""
     needs_containerd: str = ""
     """A package that depends on that of containerd."""
     init_fails: bool = False
