@@ -212,6 +212,8 @@ class HostFacts:
     ipvs: bool = False
     """True if the kernel supports IPVS."""
     modules_missing: frozenset[str] = frozenset()
+    modules_forbidden: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """By kernel module, what keeps it from loading: lines of modprobe's configuration as ``FILE:LINE``, or names of settings."""
     tools_missing: frozenset[str] = frozenset()
     read_only: frozenset[str] = frozenset()
     """Those of the requested directories that cannot be written or created."""
@@ -239,6 +241,8 @@ class HostFacts:
     swap_mib: int = 0
     noexec: tuple[str, ...] = ()
     """Directories for the cluster's programs that are on a file system mounted with noexec."""
+    noexec_data: tuple[str, ...] = ()
+    """The same for the data directories of the kubelet and containerd, from which only some pods run programs."""
     occupied: tuple[str, ...] = ()
     """One entry of each data directory (etcd's, containerd's, a disk for the kubelet) that is not empty."""
     dns_before_hosts_file: bool = False
@@ -261,6 +265,8 @@ class HostFacts:
     """Those of ``firewalld`` and ``ufw`` that are on."""
     firewall_intact: bool = False
     """True if our rules in them are as we wrote them last."""
+    reboot_requested: bool = False
+    """True if a script of the user has asked for a reboot since the host booted."""
     reboot_required: bool = False
     """True if the operating system asks for a reboot. Only observed on request."""
     shutdown_blocked: bool = False

@@ -10,6 +10,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.rules.custom_cas import custom_ca_warnings
 from sealcluster.rules.diagnosis import clock_warnings
 from sealcluster.rules.end_of_life import age_warnings
+from sealcluster.rules.host_scripts import unused_scripts
 from sealcluster.rules.image_drift import foreign_binaries, lowered_limits
 from sealcluster.rules.kept_images import copy_warnings
 from sealcluster.rules.kubelet_settings import kubelet_warnings
@@ -20,6 +21,7 @@ from sealcluster.rules.registry_access import registry_warnings
 from sealcluster.rules.repair_halt import halt_warnings
 from sealcluster.rules.rollout.flag_check import unchecked_flags
 from sealcluster.rules.rollout.removed_apis import removed_apis
+from sealcluster.rules.taints import taint_warnings
 from sealcluster.status.conditions import shorten
 from sealcluster.status.value_warnings import value_warnings
 
@@ -45,6 +47,7 @@ def _warnings(view: ClusterView) -> Iterator[str]:
     yield from removed_apis(view)
     yield from unchecked_flags(view)
     yield from lost_claims(view)
+    yield from taint_warnings(view)
     if view.network.ignored_policy:
         yield (
             f"nothing enforces NetworkPolicies such as {view.network.ignored_policy}, because Flannel runs alone: "
@@ -55,6 +58,7 @@ def _warnings(view: ClusterView) -> Iterator[str]:
             f"nothing tests whether changes of Services reach the hosts: {view.network.canary_obstacle}; "
             "remove that cause, or set spec.healthChecks.services to false"
         )
+    yield from unused_scripts(view)
     yield from custom_ca_warnings(view)
     yield from registry_warnings(view)
     yield from copy_warnings(view)

@@ -48,6 +48,7 @@ OPERATIONS: dict[str, Operation] = {
     "proxy-setting": Operation(updates.change_proxy_setting, _WITH_IMAGES),
     "approval": Operation(updates.require_approval),
     "task": Operation(updates.run_task, _WITH_IMAGES),
+    "host-script": Operation(updates.change_host_scripts, _WITH_IMAGES),
     "dropped-gate": Operation(updates.upgrade_with_dropped_gate, _WITH_IMAGES, weight=0.3),
     "tuned-etcd": Operation(updates.tune_etcd, _WITH_IMAGES, weight=0.5),
     "mistuned-etcd": Operation(updates.mistune_etcd, _WITH_IMAGES, weight=0.5),
@@ -69,6 +70,7 @@ OPERATIONS: dict[str, Operation] = {
     # hosts
     "add-host": Operation(hosts.add_host),
     "remove-host": Operation(hosts.remove_host, hosts=2),
+    "worker-role": Operation(hosts.toggle_worker_role, weight=0.5),
     "removal-approval": Operation(hosts.guard_removals, once=True),
     "small-edits": Operation(hosts.remove_in_small_edits, hosts=3, once=True, weight=0.3),
     "short-list": Operation(hosts.shorten_hosts, hosts=2, after=("removal-approval",), weight=0.5),
@@ -120,6 +122,7 @@ OPERATIONS: dict[str, Operation] = {
     "damaged-member": Operation(faults.damage_member, _WITH_IMAGES, hosts=3, once=True),
     "unmounted-etcd": Operation(faults.unmount_etcd, once=True),
     "closed-tunnel": Operation(faults.close_tunnel, _WITH_FLANNEL, hosts=2),
+    "faulty-drop-in": Operation(faults.break_drop_in, _WITH_IMAGES, weight=0.3),
     "no-forwarding": Operation(faults.stop_forwarding, _WITH_FLANNEL, hosts=2),
     "closed-kubelet": Operation(faults.close_kubelet_port, once=True, weight=0.5),
     "stale-proxy": Operation(faults.deafen_proxy, once=True, weight=0.5),

@@ -13,8 +13,9 @@ import re
 import shlex
 from collections.abc import Awaitable, Callable, Mapping
 
+from sealcluster.core.facts import Disk
 from sealcluster.core.paths import PULL_UNIT
-from simulator.model import helm
+from simulator.model import containerd, helm
 from simulator.model.execution import Execution, Failed
 from simulator.model.registry_access import MIRRORS, point_containerd, serve
 
@@ -124,6 +125,7 @@ async def _install_registry(run: Execution, words: list[str], env: Mapping[str, 
 
 
 async def _install_containerd(run: Execution, words: list[str], env: Mapping[str, str]) -> None:
+    containerd.configure(run)
     domain, port = env.get("registryDomain", "sealos.hub"), env.get("registryPort", "5000")
     if words:
         point_containerd(run.machine, f"{domain}:{port}", env, knows_tls="tls" in words)
@@ -169,6 +171,10 @@ async def _apply(run: Execution, words: list[str], env: Mapping[str, str]) -> No
         kube.cni, kube.network_deleted = True, False
 
 
+async def _grow_disk(run: Execution, words: list[str], env: Mapping[str, str]) -> None:
+    run.machine.hardware.disks["/var/lib"] = Disk(200_000, 100_000)
+
+
 async def _fail(run: Execution, words: list[str], env: Mapping[str, str]) -> None:
     raise Failed(int(words[0]), " ".join(words[1:]) or "failed on purpose")
 
@@ -181,5 +187,6 @@ _PROGRAMS: Mapping[str, Program] = {
     "remove-containerd": _remove_containerd,
     "remove-kubelet": _remove_kubelet,
     "apply": _apply,
+    "grow-disk": _grow_disk,
     "fail": _fail,
 }

@@ -10,6 +10,7 @@ from sealcluster.api.remedies import KUBEADM_KUBELET, worded
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import ImageInfo
+from sealcluster.core.needs import POD_DATA
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
 from sealcluster.rules.host_removal import ours
@@ -28,11 +29,11 @@ CONTAINERD_DATA = "/var/lib/containerd/"
 
 
 def _check_kubeadm_tools(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Check that an unclaimed host has the commands that kubeadm asks for, unless an image brings them.
+    """Check that a new host has the commands that kubeadm asks for, unless an image brings them.
 
     It is only a warning while the version is unknown, as in `sealcluster preflight` before `apply`.
     """
-    if not facts.tools_missing or ours(view, host):
+    if not facts.tools_missing or (ours(view, host) and not host.preparing):
         return
     images = view.desired_images(host)
     if not images:
@@ -94,6 +95,7 @@ def _check_kubelet_settings(view: ClusterView, host: HostView, facts: HostFacts)
 
 def _check_noexec(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
     """Check that programs can run from the directories that the cluster uses."""
+    remedy = "remove noexec from that mount in /etc/fstab and remount it, or mount another file system there"
     if facts.noexec:
         directories = ", ".join(facts.noexec)
         yield Check(
@@ -102,7 +104,17 @@ def _check_noexec(view: ClusterView, host: HostView, facts: HostFacts) -> Iterat
             ok=False,
             value=" ".join(facts.noexec),
             message=f"binaries cannot run from {directories}: the file system is mounted with noexec",
-            remedy="remove noexec from that mount in /etc/fstab and remount it, or mount another file system there",
+            remedy=remedy,
+        )
+    if facts.noexec_data:
+        yield Check(
+            host.name,
+            "noexec-data",
+            ok=False,
+            level=WARNING,
+            value=" ".join(facts.noexec_data),
+            message="; ".join(f"{directory} is mounted with noexec, so {POD_DATA[directory]}" for directory in facts.noexec_data),
+            remedy=remedy,
         )
 
 
@@ -111,10 +123,10 @@ def _check_data_directories(view: ClusterView, host: HostView, facts: HostFacts)
 
     `kubeadm reset` empties those of etcd and the kubelet, also on workers. Images do the same with containerd's.
     """
-    if ours(view, host):
+    if ours(view, host) and not host.is_blank:  # a host script may have mounted a disk with data
         return
     for path in facts.occupied:
-        if path in facts.leftovers:  # the check of leftovers reports it
+        if path in facts.leftovers and not host.claimed:  # the check of leftovers reports it
             continue
         directory = path.rpartition("/")[0]
         yield Check(
@@ -189,7 +201,8 @@ def _check_dual_stack(view: ClusterView, host: HostView, facts: HostFacts) -> It
             message=message,
             remedy="give the host an IPv6 address that the other hosts reach, or name it in nodeIPv6",
         )
-    if host.entry is None and not facts.ipv6_default_route:  # routes are observed until the host is in the inventory
+    are_routes_observed = host.entry is None or host.preparing
+    if are_routes_observed and not facts.ipv6_default_route:
         yield Check(
             host.name,
             "route-ipv6",
