@@ -1,8 +1,8 @@
-"""`make bench`: compares SealCluster with the baseline, a plain shell script over OpenSSH, on fresh lab machines in the same run.
+"""`make bench`: compares SealCluster with its last release and with the baseline, a plain shell script over OpenSSH, on fresh lab machines.
 
-Both start with local images: the script with unpacked images on its disk, the operator with images in its content store. A first pull
+All start with local images: the script with unpacked images on its disk, the operator with images in its content store. A first pull
 into an empty store is not part of the comparison. The scenario `upgrade` compares upgrades of finished clusters. Compare only ratios within one
-run, because shared computers give noisy results. Who goes first changes from run to run: the second one finds warm memory.
+run, because shared computers give noisy results. Who goes first changes from run to run: a later one finds warm memory.
 The scenario `line` measures the command line behind a thin and a long line, `readme` the command of the README, `start` a new operator, and
 `worker` one more worker.
 """
@@ -15,9 +15,10 @@ import subprocess
 import sys
 import time
 import urllib.request
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +28,7 @@ import bench_readme
 import bench_start
 import bench_worker
 import yaml
+from bench_release import APPLICATION, LAST_RELEASE, Contender, image_entries, last_release, work_tree
 
 from labkit.traffic import ServiceClient
 from sealab import baseline, paths, plane
@@ -38,10 +40,9 @@ from sealab.versions import KUBERNETES, PREVIOUS
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 OLDER, VERSION = PREVIOUS, KUBERNETES
-IMAGES = (f"kubernetes:{VERSION}", "lab-cni:v1", "hello:v1")
+RIVALS = ("release", "baseline")
 SCENARIOS = {"1": (1, 0), "1+2": (1, 2), "3+2": (3, 2), "upgrade 3+2": (3, 2)}
 OWN_MODULES = {"idle": bench_idle, "line": bench_line, "readme": bench_readme, "start": bench_start, "worker": bench_worker}
-STORE = paths.CACHE / "bench" / "store"
 LIMIT = 1800.0
 CLOCK_TICK = os.sysconf("SC_CLK_TCK")
 QUIET = 8.0
@@ -63,13 +64,14 @@ class Setup:
     registry: Registry
     management: plane.Plane
     home: Path
+    contender: Contender
     process: subprocess.Popen[bytes]
 
     def restart(self) -> None:
         """Kills the operator and starts a new one."""
         self.process.kill()
         self.process.wait()
-        self.process = _operator(self.management, self.registry, self.home)
+        self.process = _operator(self.management, self.registry, self.home, self.contender)
 
     def stop(self) -> None:
         """Stops the operator."""
@@ -95,19 +97,19 @@ class Setup:
 
 
 @contextmanager
-def set_up(machines: list[str], images: tuple[str, ...]) -> Iterator[Setup]:
+def set_up(machines: list[str], contender: Contender) -> Iterator[Setup]:
     """Starts everything, waits until the operator watches, and removes everything in the end."""
     home = paths.DATA / "bench-operator"
     home.mkdir(parents=True, exist_ok=True)
     lab = Lab.up("bench", [MachineSpec(name) for name in machines])
     setup = None
     try:
-        registry = serve("bench", lab.bridge_address, images)
+        registry = serve("bench", lab.bridge_address, [APPLICATION])
         management = plane.Plane.up("bench")
         management.install(ROOT / "crds", "/apis/sealcluster.io/v1alpha1/sealclusters")
         key = next(iter(lab.machines.values())).key
         management.kubectl("create", "secret", "generic", "lab-ssh", f"--from-file=ssh-privatekey={key}")
-        setup = Setup(lab, registry, management, home, _operator(management, registry, home))
+        setup = Setup(lab, registry, management, home, contender, _operator(management, registry, home, contender))
         deadline = time.monotonic() + 60
         while b"watching" not in (home / "operator.log").read_bytes() and time.monotonic() < deadline:
             time.sleep(0.05)
@@ -127,17 +129,17 @@ def run_baseline(masters: int, workers: int, *, upgrade: bool) -> dict[str, floa
         if upgrade:
             with _client(lab):  # the same load as beside the operator
                 result = baseline.upgrade(lab, *names(masters, workers), version=VERSION)
-        return {"baseline_s": result.seconds, "baseline_cpu_s": result.cpu_seconds, "baseline_processes": result.processes}
+        return {"seconds": result.seconds, "all_cpu_s": result.cpu_seconds, "processes": result.processes}
     finally:
         take_down("bench")
 
 
-def run_product(masters: int, workers: int, *, timeline: bool, with_idle_passes: bool) -> dict[str, float]:
+def run_product(contender: Contender, masters: int, workers: int, *, timeline: bool, with_idle_passes: bool) -> dict[str, float]:
     """Returns the seconds from apply to Ready, and what that took. Prints the critical path to stderr, with `timeline` all steps."""
-    with set_up([n for part in names(masters, workers) for n in part], IMAGES) as setup:
+    with set_up([n for part in names(masters, workers) for n in part], contender) as setup:
         lab, management = setup.lab, setup.management
         sent = _sent_by_host(lab)
-        document = _document(lab, setup.registry, masters, workers)
+        document = _document(lab, setup.registry, masters, workers, VERSION)
         used = _measure_apply(setup, document, timeline=timeline)
         used["sent_mb"] = (_sent_by_host(lab) - sent) / 1e6
         if not with_idle_passes:
@@ -148,17 +150,14 @@ def run_product(masters: int, workers: int, *, timeline: bool, with_idle_passes:
         return used | {"noop_s": asked, "restart_s": _first_pass(setup.home, masters + workers)}
 
 
-def run_upgrade(masters: int, workers: int, *, timeline: bool) -> dict[str, float]:
+def run_upgrade(contender: Contender, masters: int, workers: int, *, timeline: bool) -> dict[str, float]:
     """Returns the seconds from the edit of the image's reference to Ready, and what that took. Prints the critical path to stderr."""
-    with set_up([n for part in names(masters, workers) for n in part], (f"kubernetes:{OLDER}", *IMAGES)) as setup:
-        document = _document(setup.lab, setup.registry, masters, workers)
-        rootfs = document["spec"]["images"][0]
-        rootfs["ref"] = rootfs["ref"].replace(VERSION, OLDER)
-        setup.apply(document)
+    with set_up([n for part in names(masters, workers) for n in part], contender) as setup:
+        setup.apply(_document(setup.lab, setup.registry, masters, workers, OLDER))
         setup.restart()  # the process counts its work from its start
         _first_pass(setup.home, masters + workers)
         _until_quiet()
-        rootfs["ref"] = rootfs["ref"].replace(OLDER, VERSION)
+        document = _document(setup.lab, setup.registry, masters, workers, VERSION)
         with _client(setup.lab) as client:
             used = _measure_apply(setup, document, timeline=timeline)
         return used | {"requests": int(client.asked), "repeated_requests": client.retries, "failed_requests": len(client.lost)}
@@ -192,12 +191,11 @@ def _print_path(lab: Lab, epoch: float, seconds: float, *, timeline: bool) -> No
     print("critical path:", *lines(critical_path(ended, seconds), seconds), sep="\n", file=sys.stderr)
 
 
-def _operator(management: plane.Plane, registry: Registry, home: Path) -> subprocess.Popen[bytes]:
+def _operator(management: plane.Plane, registry: Registry, home: Path, contender: Contender) -> subprocess.Popen[bytes]:
     settings = {
         "SEALCLUSTER_KUBECONFIG": str(management.kubeconfig),
         "SEALCLUSTER_LISTEN_ADDRESS": "127.0.0.1",
         "SEALCLUSTER_LISTEN_PORT": str(PORT),
-        "SEALCLUSTER_STORE": str(STORE),
         "SEALCLUSTER_ARCHIVES": str(home / "archives"),
         "SEALCLUSTER_INSECURE_REGISTRIES": registry.address,
         "SEALCLUSTER_LOG_FORMAT": "console",
@@ -208,16 +206,15 @@ def _operator(management: plane.Plane, registry: Registry, home: Path) -> subpro
             stdin=subprocess.DEVNULL,
             stdout=log,
             stderr=log,
-            env={**os.environ, **settings},
+            env={**os.environ, **contender.settings, **settings},
         )
 
 
-def _document(lab: Lab, registry: Registry, masters: int, workers: int) -> dict[str, Any]:
+def _document(lab: Lab, registry: Registry, masters: int, workers: int, version: str) -> dict[str, Any]:
     document: dict[str, Any] = yaml.safe_load((ROOT / "examples" / "ha.yaml").read_text())
     rows = [(n, "control-plane") for n in names(masters, workers)[0]] + [(n, "worker") for n in names(masters, workers)[1]]
     document["spec"]["hosts"] = [{"name": n, "address": lab.machines[n].address, "roles": [role]} for n, role in rows]
-    # The same finished images as the baseline gets.
-    document["spec"]["images"] = [{"name": image.partition(":")[0], "ref": registry.ref(image)} for image in IMAGES]
+    document["spec"]["images"] = image_entries(registry, version)
     return document
 
 
@@ -292,13 +289,15 @@ def main() -> int:
     parser.add_argument("scenarios", nargs="*", default=known)
     parser.add_argument("--runs", type=int, default=3, help="runs of each scenario; the table shows medians")
     parser.add_argument("--timeline", action="store_true", help="print every step with its times to stderr")
+    parser.add_argument("--without", action="append", default=[], choices=RIVALS, help="leave one out of creations and upgrades")
     parser.add_argument("-o", "--output", choices=("table", "json"), default="table")
     options = parser.parse_args()
     if options.runs < 1:
         parser.error("--runs must be 1 or more")
     if unknown := set(options.scenarios) - set(known):
         parser.error(f"there is no scenario {min(unknown)!r}; choose from {known}")
-    rows = [_median(scenario, options.runs, timeline=options.timeline) for scenario in options.scenarios if scenario in SCENARIOS]
+    rivals = [rival for rival in RIVALS if rival not in options.without]
+    rows = [_median(scenario, options.runs, rivals, timeline=options.timeline) for scenario in options.scenarios if scenario in SCENARIOS]
     chosen = {name: module for name, module in OWN_MODULES.items() if name in options.scenarios}
     figures = {name: module.measure(options.runs, timeline=options.timeline) for name, module in chosen.items()}
     if options.output == "json":
@@ -320,38 +319,61 @@ def _print_table(rows: list[dict[str, Any]]) -> None:
 
 
 COLUMNS = (
-    ("baseline s", 7, 1, "baseline_s"),
+    ("baseline s", 10, 1, "baseline_seconds"),
+    (f"{LAST_RELEASE} s", 7, 1, "release_seconds"),
     ("product s", 9, 1, "seconds"),
-    ("ratio", 5, 2, "ratio"),
-    ("CPU ratio", 9, 2, "cpu_ratio"),
+    (f"to {LAST_RELEASE}", 8, 2, "release_ratio"),
+    ("to baseline", 11, 2, "baseline_ratio"),
+    ("CPU to baseline", 15, 2, "baseline_cpu_ratio"),
     ("sent MB", 7, 0, "sent_mb"),
     ("operator's MiB", 14, 0, "peak_mib"),
     ("its CPU s", 9, 1, "cpu_s"),
     ("SSH", 4, 0, "ssh"),
     ("no-op s", 7, 2, "noop_s"),
     ("restart s", 9, 2, "restart_s"),
-    ("more processes", 14, 0, "more_processes"),
+    ("processes", 9, 0, "processes"),
     ("failed requests", 15, 0, "failed_requests"),
 )
 """Title, width, digits and key of each column of the table."""
 
 
-def _median(scenario: str, runs: int, *, timeline: bool) -> dict[str, Any]:
+def _median(scenario: str, runs: int, rivals: list[str], *, timeline: bool) -> dict[str, Any]:
     """Runs one scenario several times. Returns their summary, and prints each run to stderr."""
     size, upgrade = SCENARIOS[scenario], scenario.startswith("upgrade")
-    results = []
-    for number in range(runs):
-        result = run_baseline(*size, upgrade=upgrade) if number % 2 else {}
+    versions = (VERSION, OLDER) if upgrade else (VERSION,)
+    results: list[dict[str, float]] = []
+
+    def operate(contender: Contender) -> dict[str, float]:
         if upgrade:
-            result |= run_upgrade(*size, timeline=timeline)
-        else:
-            result |= run_product(*size, timeline=timeline, with_idle_passes=number == 0)
-        result = result if number % 2 else result | run_baseline(*size, upgrade=upgrade)
-        result |= {"ratio": result["seconds"] / result["baseline_s"], "cpu_ratio": result["all_cpu_s"] / result["baseline_cpu_s"]}
-        result["more_processes"] = result["processes"] - result["baseline_processes"]
-        results.append(result)
-        print(json.dumps({"scenario": scenario, **{key: round(value, 2) for key, value in result.items()}}), file=sys.stderr)
+            return run_upgrade(contender, *size, timeline=timeline)
+        return run_product(contender, *size, timeline=timeline, with_idle_passes=contender is product and not results)
+
+    with ExitStack() as stack:
+        product = stack.enter_context(work_tree(*versions))
+        turns: list[tuple[str, Callable[[], dict[str, float]]]] = [("product", partial(operate, product))]
+        if "release" in rivals:
+            turns.append(("release", partial(operate, stack.enter_context(last_release(*versions)))))
+        if "baseline" in rivals:
+            turns.append(("baseline", partial(run_baseline, *size, upgrade=upgrade)))
+        for _ in range(runs):
+            results.append(compared({name: _reported(f"{scenario}, {name}", turn()) for name, turn in turns}))
+            turns.append(turns.pop(0))
     return {"scenario": scenario, **summary(results)}
+
+
+def _reported(title: str, figures: dict[str, float]) -> dict[str, float]:
+    print(json.dumps({"scenario": title, **{key: round(value, 2) for key, value in figures.items()}}), file=sys.stderr)
+    return figures
+
+
+def compared(figures: dict[str, dict[str, float]]) -> dict[str, float]:
+    """Returns the product's figures of one run, with those of each rival under its name, and the ratios to them."""
+    result = dict(figures["product"])
+    for rival in sorted(figures.keys() & RIVALS):
+        result |= {f"{rival}_{key}": value for key, value in figures[rival].items()}
+        result[f"{rival}_ratio"] = result["seconds"] / figures[rival]["seconds"]
+        result[f"{rival}_cpu_ratio"] = result["all_cpu_s"] / figures[rival]["all_cpu_s"]
+    return result
 
 
 def summary(results: list[dict[str, float]]) -> dict[str, float]:

@@ -1,72 +1,79 @@
-"""The scenario `worker` of `make bench`: how long one more worker takes, beside 0.1.0.
+"""The scenario `worker` of `make bench`: how long one more worker takes, beside the last release.
 
-That release creates a cluster of 3+2 with Flannel. Then its operator and that of the work tree take turns in adding a fresh machine. The clock runs from
-`kubectl apply` until a pod on it answers its readiness probe.
+Each operator creates a cluster of 3+2 with Flannel from its own recipes, and adds fresh machines, removing each before the next. The clock runs from
+`kubectl apply` until a pod on the new machine answers its readiness probe. With the work tree, the machines then join again, to count restarts of Flannel.
 """
 
+import copy
 import json
 import statistics
 import sys
 import time
 from collections.abc import Iterator
-from pathlib import Path
+from dataclasses import asdict, dataclass
 from typing import Any
 
-from bench_line import ROOT, source_of
-from bench_start import make_copies, managed_lab, replace_operator
+from bench_release import APPLICATION, LAST_RELEASE, Contender, image_entries, last_release, work_tree
+from bench_start import managed_lab
 
 from labkit.operator_process import Operator
 from labkit.product import Managed, wait_for
-from sealab.mirror import FLANNEL
 from sealab.versions import KUBERNETES
 
-BASELINE = "cc3347f3"
 LAB = "bench-worker"
-IMAGES = (f"kubernetes:{KUBERNETES}", FLANNEL, "hello:v1")
 MASTERS, WORKERS = ["m1", "m2", "m3"], ["w1", "w2"]
+JOINS = 10
+"""Joins in which restarts of Flannel are counted."""
 QUIET = 8.0
 """Seconds without a command to any machine. Periodic observations are further apart."""
 
 
+@dataclass(frozen=True)
+class Join:
+    """What one join took, and the restarts of all of Flannel's containers by then, by the name of the pod."""
+
+    seconds: float
+    restarts: dict[str, int]
+
+
 def measure(runs: int, *, timeline: bool) -> dict[str, float]:
-    """Returns the median of each figure, and prints each run to stderr. With `timeline`, the operators' logs go there too."""
-    spares = [f"x{number}" for number in range(1, 2 * runs + 1)]
-    results = []
-    with (
-        source_of(BASELINE) as baseline,
-        managed_lab(LAB, (*MASTERS, *WORKERS, *spares), IMAGES, show_log=timeline, PYTHONPATH=str(baseline)) as managed,
-    ):
-        document = _create(managed)
-        for number in range(runs):
-            turns = [("baseline_s", baseline), ("product_s", ROOT / "operator")]
-            if number % 2:
-                turns.reverse()  # each worker makes the cluster a little busier
-            result = {key: _add_worker(managed, document, spares.pop(0), source) for key, source in turns}
-            results.append(result | {"ratio": result["product_s"] / result["baseline_s"]})
-            print(json.dumps({"scenario": "worker", **{key: round(value, 2) for key, value in results[-1].items()}}), file=sys.stderr)
-    return {key: statistics.median(result[key] for result in results) for key in results[0]}
+    """Returns the medians and the restarts, and prints each join to stderr. With `timeline`, the operators' logs go there too."""
+    with work_tree(KUBERNETES) as contender:
+        joins = _joins(contender, runs, max(runs, JOINS), show_log=timeline)
+    with last_release(KUBERNETES) as contender:
+        release = statistics.median(join.seconds for join in _joins(contender, runs, runs, show_log=timeline))
+    product = statistics.median(join.seconds for join in joins[:runs])
+    restarts = {pod: count for join in joins for pod, count in join.restarts.items()}
+    return {"product_s": product, "release_s": release, "ratio": product / release, "joins": len(joins), "restarts": sum(restarts.values())}
 
 
 def lines(figures: dict[str, float]) -> Iterator[str]:
-    """Yields one line with the figures."""
-    times = f"{figures['product_s']:.1f} s, and {figures['baseline_s']:.1f} s with 0.1.0"
+    """Yields the figures as text."""
+    times = f"{figures['product_s']:.1f} s, and {figures['release_s']:.1f} s with {LAST_RELEASE}"
     yield f"one more worker: {times}; ratio {figures['ratio']:.2f}"
+    yield f"restarts of Flannel in the creation and {figures['joins']} joins: {figures['restarts']}"
 
 
-def _create(managed: Managed) -> dict[str, Any]:
-    """Lets the operator create the cluster, and returns its manifest."""
-    managed.operator.start()
-    document = managed.site.document(MASTERS, WORKERS, images=IMAGES)
-    managed.apply(document)
-    managed.ready()
-    make_copies(managed, MASTERS)
-    return document
+def _joins(contender: Contender, fresh: int, count: int, *, show_log: bool) -> list[Join]:
+    """Creates a cluster, and returns `count` joins, of which the first `fresh` ones are those of fresh machines."""
+    spares = [f"x{number + 1}" for number in range(fresh)]
+    joins = []
+    with managed_lab(LAB, (*MASTERS, *WORKERS, *spares), (APPLICATION,), show_log=show_log, **contender.settings) as managed:
+        managed.operator.start()
+        document = managed.site.document(MASTERS, WORKERS, images=())
+        document["spec"]["images"] = image_entries(managed.site.registry, KUBERNETES)
+        for number in range(count):
+            managed.apply(document)
+            managed.ready()
+            if number < fresh:
+                _until_quiet(managed.operator)
+            joins.append(_add_worker(managed, copy.deepcopy(document), spares[number % fresh]))
+            print(json.dumps({"scenario": "worker", **asdict(joins[-1])}), file=sys.stderr)
+    return joins
 
 
-def _add_worker(managed: Managed, document: dict[str, Any], name: str, source: Path) -> float:
-    """Replaces the operator by that of this source, and returns the seconds until a pod answers on this machine."""
-    replace_operator(managed.operator, source)
-    _until_quiet(managed.operator)
+def _add_worker(managed: Managed, document: dict[str, Any], name: str) -> Join:
+    """Adds a machine to the manifest, and measures the time until a pod answers on it."""
     cluster = managed.cluster()
     document["spec"]["hosts"].append(managed.site.row(name, "worker"))
     spec = cluster.get("deployment", "hello")["spec"]["template"]["spec"] | {"nodeSelector": {"kubernetes.io/hostname": name}}
@@ -76,7 +83,13 @@ def _add_worker(managed: Managed, document: dict[str, Any], name: str, source: P
     cluster.kubectl("wait", "--for=condition=Ready", f"pod/{name}", "--timeout=300s", timeout=310)
     seconds = time.monotonic() - began
     managed.ready()
-    return seconds
+    cluster.kubectl("delete", "pod", name, "--grace-period=1")  # a pod without a controller would hold the drain
+    pods = json.loads(cluster.kubectl("get", "pods", "-n", "kube-flannel", "-o", "json"))["items"]
+    return Join(seconds, {pod["metadata"]["name"]: _restarts(pod["status"]) for pod in pods})
+
+
+def _restarts(status: dict[str, Any]) -> int:
+    return sum(container["restartCount"] for key in ("initContainerStatuses", "containerStatuses") for container in status.get(key, ()))
 
 
 def _until_quiet(operator: Operator) -> None:

@@ -9,7 +9,7 @@ received() { on "$1" cat /sys/class/net/eth0/statistics/rx_bytes; }
 
 push_applications() {
   local name
-  for name in lab-cni hello; do
+  for name in flannel hello; do
     tar -C "$content/$name" -cf - registry | on "$first" "tar -xf - -C $rootfs"
     tar -C "$content/$name" -cf - manifests | on "$first" "mkdir -p /root/$name && tar -xf - -C /root/$name"
   done
@@ -43,9 +43,14 @@ await_vote() {
       https://127.0.0.1:2379/v3/cluster/member/list >/dev/null && exit; sleep 1; done; exit 1"
 }
 
-join_worker() { on "$1" "crictl pull sealos.hub:5000/lab-cni:v1 >/dev/null 2>&1 & $join"; }
+join_worker() { on "$1" "$join"; }
 
-pull() { on "$1" "kubeadm config images pull --kubernetes-version $version"; }
+pull() {
+  local images
+  images=$(awk '$1 == "image:" && !seen[$2]++ {printf "%s ", $2}' "$content/flannel/manifests/flannel.yaml")
+  [ "$(role "$1")" = node ] || on "$1" "kubeadm config images pull --kubernetes-version $version"
+  on "$1" "for image in $images; do crictl pull \$image || exit; done"
+}
 
 workers_and_application() {
   every "${workers[@]}" -- join_worker
@@ -69,7 +74,7 @@ every "${hosts[@]}" -- prepare
 registry >"$logs/registry" 2>&1 || { cat "$logs/registry" >&2 && false; }
 every "${hosts[@]}" -- init
 stage bootstrap
-every "${masters[@]:1}" -- pull &
+every "${hosts[@]:1}" -- pull &
 pulling=$!
 certificate_key=$(head -c 32 /dev/urandom | od -An -tx1 | tr -d ' \n')
 sed "s/@ADDRESS@/$first/; s/@VERSION@/$version/" "$here/kubeadm.yaml" | on "$first" "cat >/root/kubeadm.yaml"
@@ -81,7 +86,7 @@ on "$first" "kubeadm init phase upload-certs --upload-certs --certificate-key $c
 found=$(kubectl -n kube-public get configmap cluster-info -o jsonpath='{.data.kubeconfig}')
 token=$(on "$first" kubeadm token create 2>/dev/null)
 join="echo '$found' >/root/cluster-info && kubeadm join --discovery-file /root/cluster-info --tls-bootstrap-token $token --ignore-preflight-errors SystemVerification"
-kubectl apply -f /root/lab-cni/manifests/lab-cni.yaml >/dev/null
+kubectl apply -f /root/flannel/manifests/flannel.yaml >/dev/null
 wait "$pulling"
 workers_and_application &
 joining=$!

@@ -3,7 +3,7 @@
 #
 #   CONTENT RESULT "MASTER..." "WORKER..."
 #
-# CONTENT contains the unpacked and rendered images (kubernetes/, lab-cni/, hello/). The scripts write the measured times to RESULT as JSON.
+# CONTENT contains the unpacked and rendered images (kubernetes/, flannel/, hello/). The scripts write the measured times to RESULT as JSON.
 # VERSION: of Kubernetes. ENVIRONMENT: the image's variables, as words for export.
 # SSH_OPTIONS: options for every ssh. The hosts are addresses of machines with root login.
 

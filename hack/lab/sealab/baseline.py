@@ -21,7 +21,9 @@ from sealab.versions import KUBERNETES
 
 _SCRIPTS = SOURCE / "baseline"
 _TIMEOUT = 1800.0
-_APPLICATIONS = ("lab-cni", "hello")
+_APPLICATIONS = ("flannel", "hello")
+_CLUSTER = {"podSubnet": "100.64.0.0/10", "apiServerHost": "apiserver.cluster.local", "apiServerPort": "6443"}
+"""What templates need to know of the script's kubeadm.yaml."""
 
 
 @dataclass(frozen=True)
@@ -74,7 +76,7 @@ def _measure(script: str, lab: Lab, masters: Sequence[str], workers: Sequence[st
         for name in ("kubernetes", *applications):
             image = build(name, version if name == "kubernetes" else "")
             unpack(image, work / "content" / name)
-            render(work / "content" / name, config(image)["env"])
+            render(work / "content" / name, config(image)["env"] | _CLUSTER)
         hosts = {name: [lab.machines[one] for one in names] for name, names in (("masters", masters), ("workers", workers))}
         variables = config(build("kubernetes", version))["env"]
         result = work / "result.json"
