@@ -93,6 +93,11 @@ data:
     fi
     [ -x "$BINARY" ] || { echo "error: the package $PACKAGE has no $BINARY" >&2 && exit 1; }
 
+    read -r program _ version _ <<<"$("$BINARY" --version)"
+    if [ "$program" = crun ] && dpkg --compare-versions "$version" lt 1.14.3; then
+      echo "error: crun $version starts no container of containerd 2; install 1.14.3 or later, and set BINARY to its path" >&2 && exit 1
+    fi
+
     # The file has nothing but this runtime, so that upgrades can change all other settings.
     mkdir -p /etc/containerd/conf.d
     cat >"/etc/containerd/conf.d/50-${HANDLER:?}.toml" <<EOF

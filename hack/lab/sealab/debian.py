@@ -70,8 +70,12 @@ def foreign(packages: Sequence[str], arch: str) -> Path:
 
 def containerd_17(arch: str = "amd64") -> Path:
     """Returns the folder with containerd 1.7, its shim and ctr. They are Debian 13's, and also run with Debian 12's C library."""
-    extract = partial(_extract, suite="trixie", arch=arch)
-    return _cached(f"trixie-{arch}", ["containerd"], extract) / "usr/bin"
+    return _of_debian_13("containerd", arch) / "usr/bin"
+
+
+def crun_repository() -> Path:
+    """Returns a repository with Debian 13's crun, packed for Debian 12, whose own crun is too old for containerd 2."""
+    return _cached("repacked", ["crun"], lambda _, target: _repack_crun(target))
 
 
 def with_libraries(root: Path, programs: Iterable[str]) -> Iterator[Entry]:
@@ -133,6 +137,31 @@ def _index(pinned: dict[str, str], target: Path) -> None:
     target.mkdir()
     shutil.chown(target, "_apt")
     _run(["apt-get", "-qq", "download", *(f"{name}={version}" for name, version in pinned.items())], cwd=target)
+    _write_index(target)
+
+
+def _of_debian_13(package: str, arch: str) -> Path:
+    return _cached(f"trixie-{arch}", [package], partial(_extract, suite="trixie", arch=arch))
+
+
+def _repack_crun(target: Path) -> None:
+    """Writes a repository with one package, in which crun has the newer C library that it needs."""
+    tree, libraries = target.with_name("package"), "/opt/crun/lib/x86_64-linux-gnu"
+    shutil.copytree(_of_debian_13("crun", "amd64") / "usr", tree / "opt/crun", symlinks=True)
+    files = {
+        "DEBIAN/control": "Package: crun\nVersion: 13\nArchitecture: amd64\nMaintainer: sealab\nDescription: Debian 13's crun\n",
+        "usr/bin/crun": f'#!/bin/sh\nexec {libraries}/{Path(LOADER).name} --library-path {libraries} /opt/crun/bin/crun "$@"\n',
+    }
+    for name, text in files.items():
+        (tree / name).parent.mkdir(parents=True)
+        (tree / name).write_text(text)
+        (tree / name).chmod(0o755)
+    target.mkdir()
+    _run(["dpkg-deb", "--build", "-Znone", str(tree), str(target)])
+    _write_index(target)
+
+
+def _write_index(target: Path) -> None:
     entries = []
     for deb in sorted(target.glob("*.deb")):
         fields = subprocess.run(["dpkg-deb", "-f", deb], check=True, capture_output=True, text=True).stdout

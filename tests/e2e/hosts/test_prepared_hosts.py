@@ -53,7 +53,7 @@ class Proxy(SimpleHTTPRequestHandler):
 def here(module_site):
     """Four machines that get packages only through a proxy. Each worker has an empty disk."""
     site = module_site(4, images=["hello:v1"])
-    handler = functools.partial(Proxy, directory=debian.repository(("crun", "libyajl2")))
+    handler = functools.partial(Proxy, directory=debian.crun_repository())
     with contextlib.ExitStack() as stack:
         proxy = stack.enter_context(ThreadingHTTPServer((site.lab.bridge_address, 0), handler))
         threading.Thread(target=proxy.serve_forever, daemon=True).start()

@@ -43,4 +43,4 @@ def this_machine() -> ThisMachine | None:
 
 
 def _output(*command: str) -> str:
-    return subprocess.run(command, capture_output=True, text=True, errors="replace", timeout=5, check=True).stdout
+    return subprocess.run(command, capture_output=True, text=True, errors="replace", timeout=5, check=True).stdout  # nosec B603  # no shell
