@@ -37,7 +37,7 @@ def assert_pods_connected(cluster: Cluster, nodes: Sequence[str], families: int 
     def backends() -> set[str | None]:
         return {cluster.get("node", node)["metadata"]["annotations"].get("flannel.alpha.coreos.com/backend-type") for node in nodes}
 
-    # A Node is Ready as soon as Flannel's pod has written the CNI configuration, which it does before flanneld starts.
+    # Before recipe 4 of Flannel, a Node is Ready before flanneld starts.
     wait_for("Flannel's VXLAN on all nodes", lambda: backends() == {"vxlan"}, 240, every=2)
     for node in nodes:
         spec = {"nodeName": node, "terminationGracePeriodSeconds": 1, "containers": [{"name": "probe", "image": HELLO}]}

@@ -143,8 +143,9 @@ def flannel(packer: Packer) -> Image:
 
 
 def flannel_plugin(packer: Packer) -> Image:
-    """Returns the stand-in for Flannel's CNI plugin, with the `cp` that installs it."""
-    return packer.pack(Settings(env=_ENV), _busybox("bin/cp", packer.arch), [packer.program("flannel")])
+    """Returns the stand-in for Flannel's CNI plugin, with the commands that install it. Upstream's image has them from Alpine's busybox."""
+    commands = [Entry(f"bin/{name}", link="busybox") for name in ("cp", "mv", "nc", "seq", "sh", "sleep", "timeout")]
+    return packer.pack(Settings(env=_ENV), [*_busybox("bin/busybox", packer.arch), *commands], [packer.program("flannel")])
 
 
 def lvscare(blobs: Blobs) -> list[Container]:

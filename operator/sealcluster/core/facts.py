@@ -290,6 +290,8 @@ class HostFacts:
     """What the host has of `spec.hosts[].kubelet`, as JSON; empty: nothing."""
     has_protection_mark: bool = False
     """True if the host has `paths.PROTECTION_MARK`."""
+    has_dns_patch: bool = False
+    """True if the host has `paths.DNS_PATCH`."""
     kubelet_capacity: str = ""
     """The fields of the kubelet's configuration that decide the room for pods, as YAML; empty: it has no configuration."""
     journal: Mapping[str, JournalEntry] = field(default_factory=dict)
@@ -464,6 +466,8 @@ class CrowdedDns:
     """True if even that pod is Ready."""
     tried_with: int = 0
     """Number of other Nodes that could take pods when the move of one of these pods failed; 0: none has."""
+    tolerated: frozenset[tuple[str, str]] = frozenset()
+    """Key and effect of the taints that the pod tolerates with any value, at least for a while."""
 
 
 @dataclass(frozen=True, slots=True, order=True)

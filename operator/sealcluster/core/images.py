@@ -14,6 +14,8 @@ VERSION = re.compile(r"v?(\d+)\.(\d+)\.(\d+)")
 
 NETWORK = "sealcluster.io/network"
 """Label of an application image that is the pod network."""
+CNI_CONFIG_LAST = "sealcluster.io/cni-config-last"
+"""Label of a pod network whose agent needs no kube-proxy, and installs the CNI configuration only when pods can start and reach Services."""
 
 _LAYER_LINK = re.compile(r"docker/registry/v2/repositories/(.+)/_layers/sha256/([0-9a-f]+)/link")
 _ANY_LINK = re.compile(r"docker/registry/v2/repositories/(.+?)/(_layers|_manifests)/.+")
@@ -114,6 +116,11 @@ class ImageInfo:
     configs: tuple[Mapping[str, object], ...] = ()
     """Config documents of the image's own ``config.yml``."""
     registry: RegistryTree = field(default_factory=RegistryTree)
+
+    @property
+    def installs_cni_config_last(self) -> bool:
+        """True for a pod network with the label `CNI_CONFIG_LAST`."""
+        return self.labels.get(CNI_CONFIG_LAST) == "true"
 
 
 def image_set(images: Sequence[ImageInfo]) -> tuple[ImageInfo, ...]:

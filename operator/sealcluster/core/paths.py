@@ -8,7 +8,8 @@ PATH = f"{IMAGE_LINKS}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/
 """The PATH of all scripts on a host. What follows the links is systemd's."""
 
 KUBEADM_PATCHES = "/var/lib/sealcluster/patches"
-"""Our patches of the kubelet's settings for this host, together with a copy of the user's patches."""
+"""Our patches of CoreDNS and of the kubelet's settings for this host, together with a copy of the user's patches."""
+DNS_PATCH = f"{KUBEADM_PATCHES}/0-dns/corednsdeployment+strategic.json"
 PROTECTION_MARK = "/var/lib/sealcluster/protects-hosts"
 """Exists on the control-plane hosts of a cluster that protects its hosts, for a recovery without records."""
 KUBEADM_ON_THE_WAY = "/var/lib/sealcluster/kubeadm"

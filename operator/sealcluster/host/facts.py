@@ -160,6 +160,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         kubelet_patch=texts.get("kubelet-patch", "").strip()[:MAX_KUBELET_SETTINGS],
         lacks_curl="no-curl" in raw,
         has_protection_mark="protects-hosts" in raw,
+        has_dns_patch="dns-patch" in raw,
         kubelet_capacity=texts.get("kubelet-capacity", "").strip()[:MAX_KUBELET_SETTINGS],
         fence=host_records.fence(texts.get("fence", "")),
         journal=journal,

@@ -55,7 +55,12 @@ def crowded_dns(deployment: Object, pods: Sequence[Object]) -> CrowdedDns | None
     spare = max(pods, key=lambda pod: (not is_ready(pod), pod["metadata"].get("creationTimestamp", "")))
     tried = re.fullmatch(r"(.+)/(\d{1,6})", (deployment["metadata"].get("annotations") or {}).get(TRIED_ANNOTATION, ""))
     tried_with = int(tried[2]) if tried and any(_name(pod) == tried[1] for pod in pods) else 0
-    return CrowdedDns(nodes.pop(), _name(spare), is_ready(spare), tried_with)
+    return CrowdedDns(nodes.pop(), _name(spare), is_ready(spare), tried_with, _tolerated(spare))
+
+
+def _tolerated(pod: Object) -> frozenset[tuple[str, str]]:
+    tolerations = pod["spec"].get("tolerations") or ()
+    return frozenset((each.get("key", ""), each.get("effect", "")) for each in tolerations if each.get("operator") == "Exists")
 
 
 async def move_pod(client: KubeClient, crowded: CrowdedDns, other_nodes: int) -> None:

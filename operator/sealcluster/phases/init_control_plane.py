@@ -26,6 +26,7 @@ from sealcluster.render.kubeadm.documents import patches_directory, render_init
 from sealcluster.rules import authorisations, waits
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.certificates import certificates_ready
+from sealcluster.rules.dns_patch import dns_patch_for_init
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.init_control_plane import init_digest, rootfs_digests, static_files
@@ -137,10 +138,14 @@ class InitControlPlane(Phase):
         if snapshot_digest and not is_running:
             await context.executor.send(host.name, [snapshot_digest], context.progress)
         inputs = cluster_inputs(view)
-        config = render_init(inputs, patched_node_inputs(view, host)).encode()
+        node = patched_node_inputs(view, host)
+        dns_patch = dns_patch_for_init(inputs.minor)
+        if dns_patch:
+            node = replace(node, patches=paths.KUBEADM_PATCHES)
+        config = render_init(inputs, node).encode()
         op = KubeadmInit(
             config,
-            (*static_files(view, host), *api_server_files(view)),
+            (*static_files(view, host), *api_server_files(view), *dns_patch),
             paths.cluster_dir(view.name),
             hardened=view.state.hardened,
             snapshot=snapshot_digest,

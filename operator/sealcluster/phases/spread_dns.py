@@ -5,6 +5,7 @@ them would leave a pod pending on a single host, and kubeadm would remove it wit
 as it is, and one pod is evicted.
 """
 
+from sealcluster.core.facts import CrowdedDns
 from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.quorum import etcd_state
@@ -39,7 +40,7 @@ class SpreadDns(Phase):
         node = view.cluster.nodes.get(crowded.node)
         if node is None or node.unschedulable:  # a Node that is being drained loses them anyway
             return PhasePlan()
-        usable, soon_usable = _other_nodes(view, crowded.node)
+        usable, soon_usable = _other_nodes(view, crowded)
         if len(usable) + len(soon_usable) <= crowded.tried_with:
             return PhasePlan()
         wait = None
@@ -52,20 +53,22 @@ class SpreadDns(Phase):
         """Evict one of the pods, so that the scheduler places it on another Node."""
         crowded = view.cluster.crowded_dns
         assert crowded is not None
-        usable, _ = _other_nodes(view, crowded.node)
+        usable, _ = _other_nodes(view, crowded)
         await context.executor.workload.move_dns_pod(crowded, len(usable))
 
 
-def _other_nodes(view: ClusterView, crowded: str) -> tuple[list[str], list[str]]:
+def _other_nodes(view: ClusterView, crowded: CrowdedDns) -> tuple[list[str], list[str]]:
     """Return the other Nodes that could run a pod of CoreDNS now, and those that only the taints of a new Node keep from it."""
     usable, soon_usable = [], []
     for host in view.desired:
         node = view.node(host)
-        if host.name == crowded or host.set_aside or node is None:
+        if host.name == crowded.node or host.set_aside or node is None:
             continue
         if not node.ready or node.unschedulable:
             continue
-        obstacles = {key for key, _, _ in node.taints if key not in TOLERATED}
+        # By default, pods tolerate the starting taint that stays longest: not-ready with the effect NoExecute.
+        harmless = {(key, effect) for key, effect in crowded.tolerated if key in STARTING_TAINTS}
+        obstacles = {key for key, _, effect in node.taints if (key, effect) not in harmless}.difference(TOLERATED)
         if not obstacles:
             usable.append(host.name)
         elif obstacles.issubset(STARTING_TAINTS):

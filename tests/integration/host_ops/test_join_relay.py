@@ -30,7 +30,7 @@ def port(api):
     return api.getsockname()[1]
 
 
-async def begin_join(m1, port, *, has_proxy=True, images=()):
+async def begin_join(m1, port, *, has_proxy=True, images=(), cni_config_last=False):
     """Returns the running join. Its kubeadm ends with the exit code that the test writes to /end."""
     for path in (PROXY, COPY):
         m1.file(path).parent.mkdir(parents=True)
@@ -39,7 +39,8 @@ async def begin_join(m1, port, *, has_proxy=True, images=()):
     m1.box.tool("kubeadm", f"#!/bin/sh\ncd {m1.box.root}\ncp etc/hosts seen\nuntil [ -s end ]; do sleep 0.05; done\nexit $(cat end)\n")
     m1.box.tool("crictl", f'#!/bin/sh\n[ "$1" != pull ] || {{ echo "$2" >{m1.file("/pulled")}; exit 1; }}\n')
     await done(m1, WriteHosts(((LEADER, NAME),)))
-    join = asyncio.create_task(do(m1, KubeadmJoin(CONFIG, "worker", own_api=(BALANCER, NAME, port), network_images=images)))
+    op = KubeadmJoin(CONFIG, "worker", own_api=(BALANCER, NAME, port), network_images=images, cni_config_last=cni_config_last)
+    join = asyncio.create_task(do(m1, op))
     await asyncio.to_thread(wait_for, m1.file("/seen").exists, "kubeadm to start")
     m1.file(COPY).write_text(m1.file("/etc/hosts").read_text())
     return join
@@ -129,3 +130,13 @@ async def test_pods_are_kept_away_until_flannel_runs_but_not_beyond_the_join(m1,
     with socket.create_server((BALANCER, port)):
         await end_join(m1, join)
     assert m1.file("/condition").read_text().strip() == left
+
+
+async def test_the_join_does_not_wait_for_a_flannel_that_installs_its_configuration_last(m1, port):
+    m1.box.tool("curl", f"#!/bin/sh\ntouch {m1.file('/asked')}\n")
+    join = await begin_join(m1, port, images=("registry.example/flannel-io/flannel:v1",), cni_config_last=True)
+    m1.file("/etc/kubernetes").mkdir(exist_ok=True)
+    m1.file("/etc/kubernetes/kubelet.conf").touch()
+    with socket.create_server((BALANCER, port)):
+        await end_join(m1, join)
+    assert not m1.file("/asked").exists()

@@ -4,7 +4,7 @@ import pytest
 import yaml
 
 from sealcluster.core.ops import FILES_REFUSED, KUBELET_REFUSED, KubeadmConfigure, KubeadmUpgrade, KubeletPatches
-from sealcluster.core.paths import PROTECTION_MARK
+from sealcluster.core.paths import DNS_PATCH, PROTECTION_MARK
 from sealcluster.core.ports import FactsQuery
 from sealcluster.rules.kubelet_capacity import CPU_STATE, FIELDS
 from sshkit.ops import ROOT, do, done
@@ -76,6 +76,17 @@ async def test_the_users_patches_lie_between_ours_and_an_upgrade_keeps_all(host)
     await done(host, KubeadmConfigure(ROOT, "w1", patches="/etc/patches"))
     assert host.file(CONFIG).read_text().split() == ["edited"]
     assert not (host.box.state / "patches").exists()
+
+
+async def test_the_patch_of_coredns_comes_before_the_users_and_outlasts_settings_and_upgrades(host):
+    assert not (await facts(host)).has_dns_patch
+    for path, text in ((DNS_PATCH, "dns"), ("/etc/patches/corednsdeployment.yaml", "user")):
+        host.file(path).parent.mkdir(parents=True)
+        host.file(path).write_text(text)
+    await done(host, KubeadmConfigure(ROOT, "w1"))
+    await done(host, KubeadmUpgrade(ROOT, "v1.35.2", "w1", patches="/etc/patches"))
+    assert host.file(CONFIG).read_text().split() == ["dns", "user"]
+    assert (await facts(host)).has_dns_patch
 
 
 async def test_the_mark_of_a_cluster_that_protects_its_hosts_is_observed(host):

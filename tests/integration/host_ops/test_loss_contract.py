@@ -127,6 +127,22 @@ async def test_the_same_files_go(cleanable, name):
     assert await on_model(simulated) == FATES[name]
 
 
+@pytest.mark.parametrize(
+    ("text", "neighbour", "stays"),
+    [
+        ('{"sealcluster.io/cni-config-last": true}', "notes.txt", False),
+        ('{"sealcluster.io/cni-config-last": true}', "87-podman.conflist", True),
+        ('{"name": "cbr0"}', "notes.txt", True),
+    ],
+    ids=["built in", "pods would get another network", "nothing may write it again"],
+)
+async def test_a_host_joins_again_without_the_configuration_that_flannel_installs_last(cleanable, text, neighbour, stays):
+    configuration = write(cleanable, "/etc/cni/net.d/10-flannel.conflist", text)
+    write(cleanable, f"/etc/cni/net.d/{neighbour}", "{}")
+    await done(cleanable, ops.UndoJoin())
+    assert configuration.exists() == stays
+
+
 async def test_data_on_another_disk_stay_there_until_their_copy_fits(cleanable, little, mount):
     disk = mount(cleanable.file("/var/lib/etcd"), "-t", "tmpfs", "tmpfs")
     data = cleanable.file(furnish(cleanable)["data"])

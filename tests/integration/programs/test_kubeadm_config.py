@@ -24,6 +24,7 @@ from sealcluster.pki.signing import sign
 from sealcluster.render.kubeadm.documents import certificate_names, render_csr, render_discovery, render_init, render_join
 from sealcluster.render.kubeadm.inputs import ClusterInputs, Discovery, KubeadmDocuments, NodeInputs
 from sealcluster.rules.certificates import authority_files
+from sealcluster.rules.dns_patch import dns_patch_for_init
 from unit.render.kubeadm_cases import DISCOVERY, GOLDEN, USER, cluster
 
 NODE = NodeInputs("m1", "10.0.0.11")
@@ -63,6 +64,19 @@ def test_the_real_kubeadm_reads_every_golden_file(any_kubeadm, path, tmp_path):
     done = run(program, "config", "validate", "--config", config, cwd=tmp_path)
     assert (done.returncode, done.stdout.strip()) == (0, "ok"), done.stderr
     assert "unknown field" not in done.stderr
+
+
+def test_the_real_kubeadm_gives_coredns_the_quicker_probe(any_kubeadm, tmp_path):
+    program, version = any_kubeadm
+    (patch,) = dns_patch_for_init(34)
+    target = tmp_path / "patches" / patch.path.lstrip("/")
+    target.parent.mkdir(parents=True)
+    target.write_bytes(patch.content)
+    config = tmp_path / "config.yaml"
+    config.write_text(render_init(cluster(34), replace(NODE, patches=str(tmp_path / "patches"))).replace("v1.34.4", version))
+    done = run(program, "init", "phase", "addon", "coredns", "--config", config, "--print-manifest")
+    assert done.returncode == 0, done.stderr
+    assert all(line in done.stdout for line in ("periodSeconds: 1\n", "failureThreshold: 30\n", "path: /ready\n"))
 
 
 def test_our_upgrade_of_a_users_v1beta3_document_is_kubeadms_own(kubeadm, tmp_path):

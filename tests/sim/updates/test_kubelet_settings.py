@@ -8,7 +8,7 @@ import pytest
 from sealcluster.api import APPROVE_ANNOTATION, RESTORE_ANNOTATION
 from sealcluster.cli.session import is_finished
 from sealcluster.core.journal_steps import JOIN_JOB
-from sealcluster.core.paths import MANIFESTS
+from sealcluster.core.paths import DNS_PATCH, MANIFESTS
 from sealcluster.core.state import StateRecord
 from sealcluster.engine.lost_records import rebuilt_state
 from sealcluster.rules.rollout.approval import plan_digest
@@ -340,3 +340,17 @@ def test_after_the_upgrade_to_v1_30_a_host_gets_the_reservation_for_its_size_onl
         assert memory == {"m1": "512Mi", "w1": "832Mi", "w2": "512Mi"}
 
     simulate(cluster(version="v1.29.4"), scenario)
+
+
+@pytest.mark.parametrize("is_new", [True, False])
+def test_a_control_plane_host_gets_the_patch_of_coredns_only_if_the_cluster_has_it(is_new):
+    async def scenario(sim):
+        await sim.settled()
+        if not is_new:
+            sim.machine("m1").files.remove(DNS_PATCH)
+            await asyncio.sleep(2 * MINUTE)
+        await sim.apply(cluster(names=(*NAMES, "m2", "m3")))
+        patched = {name for name in sim.nodes() if sim.machine(name).files.exists(DNS_PATCH)}
+        assert patched == ({"m1", "m2", "m3"} if is_new else set())
+
+    simulate(cluster(), scenario)

@@ -38,9 +38,9 @@ def proven_config(machine: Machine) -> str:
 
 
 def put_patches(machine: Machine, patches: KubeletPatches) -> None:
-    """Replace the host's patches."""
-    machine.files.remove(KUBEADM_PATCHES)
+    """Replace the host's patches of the kubelet's settings."""
     for path, text in ((DEFAULTS_PATCH, patches.defaults), (OWN_PATCH, patches.own)):
+        machine.files.remove(path)
         if text:
             machine.files.write(path, text.encode())
 

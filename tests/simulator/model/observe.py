@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from sealcluster.core.facts import EtcdFacts, HostFacts, ManagedFile
 from sealcluster.core.needs import USUAL, Needs
 from sealcluster.core.network_facts import NetworkProbe, NetworkQuery
-from sealcluster.core.paths import API_SERVER_FILES, PROTECTION_MARK
+from sealcluster.core.paths import API_SERVER_FILES, DNS_PATCH, PROTECTION_MARK
 from sealcluster.core.ports import FactsQuery
 from simulator.model import certificate_texts, data_disks, etc_hosts, host_tests, image_content, kubelet
 from simulator.model.control_plane import etcd_version
@@ -102,6 +102,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         kubelet_flags=machine.kubelet_flags,
         kubelet_patch=machine.files.text(kubelet.OWN_PATCH),
         has_protection_mark=machine.files.exists(PROTECTION_MARK),
+        has_dns_patch=machine.files.exists(DNS_PATCH),
         kubelet_capacity=kubelet.proven_config(machine),
         node_address="".join(machine.node_ips[:1]),
         node_ipv6="".join(machine.node_ips[1:]),

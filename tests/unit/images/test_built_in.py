@@ -97,6 +97,7 @@ async def test_kubernetes_has_upstreams_programs_and_container_images(upstream: 
 async def test_flannel_is_a_pod_network_that_names_its_images(mirrored: ImageSettings) -> None:
     info = await build(mirrored, "flannel:v0.28.11")
     assert (info.type, info.labels["sealcluster.io/network"]) == ("application", "true")
+    assert info.installs_cni_config_last
     assert info.env["flannelImage"] == "ghcr.io/flannel-io/flannel:v0.28.11"
     assert ("flannel-io/flannel-cni-plugin", info.env["flannelPluginImage"].rpartition(":")[2]) in info.registry.tags()
 

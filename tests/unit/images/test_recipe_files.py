@@ -79,7 +79,7 @@ def test_flannel_uses_the_pod_subnet_and_the_interface_of_the_node_address():
     objects = {document["kind"]: document for document in yaml.safe_load_all(text)}
     network = yaml.safe_load(objects["ConfigMap"]["data"]["net-conf.json"])
     assert network == {"Network": "172.20.0.0/14", "Backend": {"Type": "vxlan"}}
-    (container,) = objects["DaemonSet"]["spec"]["template"]["spec"]["containers"]
+    container = objects["DaemonSet"]["spec"]["template"]["spec"]["containers"][0]
     assert "--iface=$(NODE_IP)" in container["command"]
     assert {"name": "NODE_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.hostIP"}}} in container["env"]
 

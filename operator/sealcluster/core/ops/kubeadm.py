@@ -94,11 +94,13 @@ class KubeadmJoin(Op):
     """Both as in `KubeadmInit`."""
     network_images: tuple[str, ...] = ()
     """Container images to pull beside the join."""
+    cni_config_last: bool = False
+    """True if the pod network makes the Node Ready only when pods can start, so that the join need not keep them away."""
 
     def inputs(self) -> Inputs:
         values: dict[str, Value] = dict(zip(("own_address", "api_name", "api_port"), self.own_api, strict=True))
         values |= {"role": self.role, "server": self.server, "hardened": self.hardened, "patches": self.patches}
-        inputs = Inputs(values | {"network_images": self.network_images})
+        inputs = Inputs(values | {"network_images": self.network_images, "cni_config_last": self.cni_config_last})
         self.kubelet.put_into(inputs).put("in/config", self.config)
         return inputs.put(DISCOVERY_FILE, self.discovery).put("in/remove", "").put_files(self.files)
 

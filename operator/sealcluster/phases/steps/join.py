@@ -12,6 +12,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.render.kubeadm.documents import patches_directory, render_discovery, render_join
 from sealcluster.render.kubeadm.inputs import Discovery
+from sealcluster.rules.dns_patch import dns_patch_for_join
 from sealcluster.rules.init_control_plane import static_files
 from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs
 from sealcluster.rules.kubelet_settings import kubelet_patches, patched_node_inputs
@@ -60,7 +61,7 @@ def _join_operation(view: ClusterView, host: HostView, discovery: Discovery) -> 
     local_api_address = ""  # if set, /etc/hosts resolves the control plane's name to it before kubelet starts
     if host.is_control_plane:
         role = "control-plane"
-        files = (*static_files(view, host), *api_server_files(view))
+        files = (*static_files(view, host), *api_server_files(view), *dns_patch_for_join(view))
         if inputs.minor >= LOCAL_API_SERVER_MINOR:
             kubelet_server = f"https://{host.node_ip}:{inputs.endpoint_port}"
             local_api_address = host.node_ip
@@ -70,8 +71,10 @@ def _join_operation(view: ClusterView, host: HostView, discovery: Discovery) -> 
         files = balancer_files(view, host)
         if balancer(view, host) == HAPROXY:  # until lvscare runs, packets to its address would leave the host
             local_api_address = "127.0.0.1"
-    # Beside an API server that starts, kube-proxy is slow. An agent that overtakes it waits 30 seconds for the API's Service.
-    images = () if host.is_control_plane else network_images(view, host)
+    cni_config_last = any(image.installs_cni_config_last for image in view.images_for(host))
+    # Beside an API server that starts, kube-proxy is slow. Other agents wait 30 seconds for the API's Service if they overtake it.
+    may_start_early = cni_config_last or not host.is_control_plane
+    images = network_images(view, host) if may_start_early else ()
     return KubeadmJoin(
         config=config.encode(),
         role=role,
@@ -83,6 +86,7 @@ def _join_operation(view: ClusterView, host: HostView, discovery: Discovery) -> 
         patches=patches_directory(inputs, init=False),
         kubelet=kubelet_patches(view, host),
         network_images=images if len(images) <= MAX_NETWORK_IMAGES else (),
+        cni_config_last=cni_config_last,
     )
 
 

@@ -65,6 +65,8 @@ def wait_for_cluster(view: ClusterView, image: ImageInfo) -> Wait | None:
 
 def _wait_for_joins(view: ClusterView, image: ImageInfo, leader: HostView) -> Wait | None:
     """Return the wait for hosts that are joining. What the pod network needs goes ahead as soon as Services work."""
+    if image.installs_cni_config_last:  # its pods wait for Services themselves
+        return None
     is_for_network = needed_for_network(view, image)
     if is_for_network and _services_work(view, leader):
         return None

@@ -1,5 +1,6 @@
 # Keeps pods from a new worker until Flannel runs there. The Node is Ready some seconds earlier, and the kubelet would try a pod that comes in between
 # again only after 10 to 15 seconds. The scheduler heeds the Node's condition NetworkUnavailable, and Flannel's and kube-proxy's pods tolerate it.
+# Only a Flannel that installs its CNI configuration first needs this, such as the built-in one before recipe 4.
 flannel_file=$R/run/flannel/subnet.env
 kubelet_pem=$R/var/lib/kubelet/pki/kubelet-client-current.pem
 holding=''

@@ -120,25 +120,25 @@ put_kubelet_patches() {
 	for layer in 1-defaults 3-host; do
 		patch_file=$S/patches/$layer/kubeletconfiguration+merge.json
 		if [ -s "in/patch-${layer#*-}" ]; then
-			mkdir -p "${patch_file%/*}" && chmod 700 "$S/patches" && cp "in/patch-${layer#*-}" in/patch && sync in/patch && mv in/patch "$patch_file" &&
+			mkdir -p "${patch_file%/*}" && cp "in/patch-${layer#*-}" in/patch && sync in/patch && mv in/patch "$patch_file" &&
 				flush_tree "$S/patches" || fail "writing $patch_file failed: $(disk_usage "$S")"
 		else
 			rm -rf "${patch_file%/*}"
 		fi
 	done
-	has_kubelet_patches || rm -rf "$S/patches"
+	has_own_patches || rm -rf "$S/patches"
 }
 
-has_kubelet_patches() {
-	[ -d "$S/patches/1-defaults" ] || [ -d "$S/patches/3-host" ]
+has_own_patches() {
+	[ -d "$S/patches/0-dns" ] || [ -d "$S/patches/1-defaults" ] || [ -d "$S/patches/3-host" ]
 }
 
 # kubeadm takes only one directory, and applies its subdirectories in alphabetical order. So if the host has patches of ours, the user's are
 # copied between them, and `patches` then names that directory.
 combine_patches() {
-	has_kubelet_patches || return 0
+	has_own_patches || return 0
 	require_patches
-	rm -rf "$S/patches/2-user" && { [ -z "$patches" ] || cp -R -L "$R$patches/." "$S/patches/2-user"; } ||
+	chmod 700 "$S/patches" && rm -rf "$S/patches/2-user" && { [ -z "$patches" ] || cp -R -L "$R$patches/." "$S/patches/2-user"; } ||
 		fail "applying kubeadm's patches: copying $patches to $S/patches failed"
 	patches=${S#"$R"}/patches
 }

@@ -1,6 +1,6 @@
 # Runs `kubeadm join` on a worker or a control-plane host.
 # Uses: kubeadm managed hosts images api_server_files first_pods
-# Inputs: role server hardened own_address api_name api_port network_images patches in/config in/discovery in/files in/remove in/patch-defaults in/patch-host
+# Inputs: role server hardened own_address api_name api_port network_images cni_config_last patches in/config in/discovery in/files in/remove in/patch-defaults in/patch-host
 
 # Moves the certificate and the key from kubelet.conf to where kubelet renews them. With them, kubelet registers its Node as soon as an API server
 # answers. Otherwise it would first ask for a certificate, with growing delays while the host's own API server starts.
@@ -80,7 +80,7 @@ else
 fi
 # Debian's SELinux policy lets nothing be mounted on /etc/hosts. The host then joins through a control-plane host, and its entry changes afterwards.
 [ -z "$own_address" ] || unshare --mount mount --bind "$R/etc/hosts" "$R/etc/hosts" || own_address=''
-hold_pods "$network_images"
+[ -n "$cni_config_last" ] || hold_pods "$network_images"
 # The configuration contains the bootstrap token, so it stays in the job's inputs, which are deleted when the job ends.
 watching_pods ${own_address:+past_own_address} kubeadm join --config in/config --ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
 admit_pods || fail "joining: removing the condition NetworkUnavailable from the Node failed"

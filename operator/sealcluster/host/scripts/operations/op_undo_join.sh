@@ -67,6 +67,11 @@ for name in manifests restore requests requests.new restarting on-trial patches 
 for file in "$R"/etc/cni/net.d/*.conf*; do
 	if grep -q -s '"subnet"' "$file"; then set_aside "$file"; fi
 done
+# The built-in Flannel's pod writes its configuration again, and the new Node must not be Ready before. Beside that of another network, it
+# stays: pods would get that network meanwhile.
+flannel=$R/etc/cni/net.d/10-flannel.conflist
+configurations=$(printf '%s\n' "$R"/etc/cni/net.d/* | grep -E '\.(conf|conflist|json)$')
+if [ "$configurations" = "$flannel" ] && grep -q -F '"sealcluster.io/cni-config-last"' "$flannel"; then set_aside "$flannel"; fi
 set_aside "$R/var/lib/cni/networks"
 clean_network
 rm -f "$R/run/flannel/subnet.env"

@@ -125,6 +125,7 @@ show kubelet-flags "$R/var/lib/kubelet/kubeadm-flags.env"
 show kubelet-patch "$S/patches/3-host/kubeletconfiguration+merge.json"
 command -v curl >/dev/null 2>&1 || section no-curl
 [ -e "$S/protects-hosts" ] && section protects-hosts
+[ -d "$S/patches/0-dns" ] && section dns-patch
 section kubelet-capacity
 # Until the kubelet has started with new settings, the former ones count.
 for f in "$S/kubelet-former/config.yaml" "$R/var/lib/kubelet/config.yaml"; do
