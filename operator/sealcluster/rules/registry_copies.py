@@ -33,8 +33,9 @@ def reason_to_postpone_copy(view: ClusterView, source: HostView) -> Wait | None:
 
 
 def _is_being_created(view: ClusterView) -> bool:
-    """Return True if a control-plane host has joined just now, and none has the snapshot with which a creation ends."""
-    if not is_before_first_snapshot(view):
+    """Return True if a control-plane host has joined just now, and the probe or the snapshot with which a creation ends is still to come."""
+    awaits_probe = view.network.built_in and bool(view.network.doubt)
+    if not awaits_probe and not is_before_first_snapshot(view):
         return False
     return any(_ran_recently(view, host, step) for host in view.joined_control_plane for step in (INIT_JOB, JOIN_JOB))
 

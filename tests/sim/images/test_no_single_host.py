@@ -134,6 +134,18 @@ def test_an_operator_makes_the_copies_when_the_creation_ends():
     simulate(cluster(*HOSTS), scenario)
 
 
+def test_the_copies_yield_to_the_last_probe_of_a_creation_but_not_for_ever():
+    async def scenario(sim):
+        beside = copies_beside(sim)
+        sim.model.control_planes.pod_network.small_packets_only.add("m2")
+        await sim.until(lambda r: any(host.facts and host.facts.snapshots for host in r.view.joined_control_plane), 600)
+        await asyncio.sleep(10)
+        assert COPY not in beside
+        await sim.until(lambda _: COPY in beside, 120)
+
+    simulate(cluster("m1", "m2", images=[{"name": "kubernetes", "ref": ROOTFS}, {"name": "cni", "ref": FLANNEL}]), scenario)
+
+
 def test_a_creation_that_is_stuck_keeps_no_copy_from_being_made():
     async def scenario(sim):
         await sim.until(lambda r: r.view.initialized, 600)

@@ -6,12 +6,16 @@ import pytest
 
 from sealcluster.api import ConditionType, Reason
 from sealcluster.api.status import ConditionStatus
+from sealcluster.core.builtin import RECIPE
+from sealcluster.core.images import CNI_CONFIG_LAST, NETWORK
+from sealcluster.core.ops import KubeadmJoin
+from sealcluster.phases.steps import join
 from sim.etcd.common import restore, snapshot
 from sim.network.test_moves import moved, ship
 from sim.simulate import cluster, rows, simulate
 from sim.updates.common import versions
 from simulator import specs
-from simulator.model.images import CNI, FLANNEL, NEWER, ROOTFS
+from simulator.model.images import CNI, FLANNEL, NEWER, ROOTFS, application
 
 FOUR = ("m1", "w1", "w2", "w3")
 
@@ -298,3 +302,21 @@ def test_silent_pods_of_another_network_are_a_fault_only_on_a_host_that_does_not
         assert (await alarm(sim)).startswith("w2 forwards no packets of pods")
 
     simulate(cluster(*FOUR, images=images(CNI)), scenario)
+
+
+@pytest.mark.parametrize("is_last", [True, False])
+def test_joins_rely_on_the_pod_network_only_if_it_installs_its_configuration_last(monkeypatch, is_last):
+    ref, joins = "registry.example/network:v1", {}
+
+    def recorded_join(**fields):
+        joins[fields["role"]] = fields["cni_config_last"]
+        return KubeadmJoin(**fields)
+
+    async def scenario(sim):
+        labels = {NETWORK: "true", RECIPE: "4", CNI_CONFIG_LAST: str(is_last).lower()}
+        sim.images.add(application(ref, "cni", "amd64", labels=labels))
+        assert (await sim.settled()).view.network.works
+        assert joins == {"control-plane": is_last, "worker": is_last}
+
+    monkeypatch.setattr(join, "KubeadmJoin", recorded_join)
+    simulate(cluster("m1", "m2", "w1", images=images(ref)), scenario)

@@ -30,6 +30,8 @@ PATIENCE_STARTING = 60.0
 """The same after a change: pods back off while they wait for one another."""
 PATIENCE_WITHOUT_ERROR = 120.0
 """The same for a pod that is not ready and has no error. It may be pulling its image."""
+DNS_START = 15.0
+"""Seconds after the first Node has become Ready for which probes wait for cluster DNS. After that, they may tell why it does not start."""
 NODES_PER_SECOND = 100
 """Reading the objects may list a pod for each Node, so it is repeated at most at this rate."""
 PROBED_DNS_PODS = 2
@@ -97,7 +99,7 @@ class NetworkMonitor:
 
     __slots__ = (
         "_established", "_hosts", "_inputs", "_objects", "_objects_at", "_places", "_pods", "_probed_at", "_ring",
-        "_unreached", "_verdict", "changing", "conclusive",
+        "_unreached", "_verdict", "_without_hosts_at", "changing", "conclusive",
     )  # fmt: skip
 
     def __init__(self) -> None:
@@ -112,6 +114,8 @@ class NetworkMonitor:
         self._hosts: dict[str, _Host] = {}
         self._objects: NetworkObjects | None = None
         self._objects_at = self._probed_at = float("-inf")
+        self._without_hosts_at = float("-inf")
+        """When the objects were last read while no host was in service."""
         self._pods: dict[tuple[str, str], _Streak] = {}
         self._unreached: Mapping[str, str] = {}
         """By host, why an API server does not reach its kubelet."""
@@ -188,6 +192,8 @@ class NetworkMonitor:
         assert self._inputs is not None
         self._objects = objects
         self._objects_at = now
+        if not self._ring:
+            self._without_hosts_at = now
         self._verdict = None
         patience_by_pod = {}
         for pod in (*objects.unready_pods, *objects.failing_dns_pods):
@@ -276,13 +282,15 @@ class NetworkMonitor:
         return self._objects.dns_address if self._inputs.cluster.dns_ready else ""
 
     def _waits_for_pods(self, name: str) -> bool:
-        """Return True while the network is starting and its pod on this host is not ready.
+        """Return True while the network is starting and its pod on this host, or the first one of cluster DNS, is not ready.
 
-        A probe would then only wait for its timeouts, and tell nothing new.
+        A probe would then only wait for its timeouts, or have to be repeated.
         """
         assert self._objects is not None
         has_unready_pod = any((daemon_set, name) in self._pods for daemon_set in self._objects.daemon_sets)
-        return has_unready_pod and not self._established
+        has_just_begun = self.changing and self._objects_at - self._without_hosts_at < DNS_START
+        is_dns_starting = has_just_begun and self._waits_for_dns
+        return (has_unready_pod or is_dns_starting) and not self._established
 
     def _remote_targets(self, name: str) -> Iterator[tuple[str, tuple[Target, str]]]:
         """Yield a few addresses on other hosts: both neighbours in the ring, the host opposite, and DNS pods."""
