@@ -137,6 +137,21 @@ async def installing_a_root_file_system_names_missing_parts(rig: Rig) -> None:
 
 
 @case
+async def a_job_journals_each_of_its_steps_and_ends_at_the_first_failure(rig: Rig) -> None:
+    host = rig.connect()
+    await claim(host)
+    root = f"{WORK}/rootfs"
+    digest, path = rig.part(packed({"bin/a": b"a"}))
+    merged = job("files", PutFiles((File(f"{root}/conf", b"c"),))).after(job("parts", InstallRootfs(root, (digest,))))
+    for attempt, (state, output, content) in enumerate((("failed", "parts", None), ("done", "", b"c")), 1):
+        result = await host.run(merged, attempt, fence())
+        entries = [(entry.step, entry.state, entry.attempt) for entry in (await observe(host)).journal.values()]
+        assert entries[-2:] == [("parts", state, attempt), ("files", state, attempt)]
+        assert (result.output.strip(), await rig.read(f"{root}/conf")) == (output, content)
+        await host.send(digest, path, CLUSTER)
+
+
+@case
 async def a_cleaned_host_has_no_owner(rig: Rig) -> None:
     host = rig.connect()
     before = await rig.read("/etc/hosts")

@@ -171,6 +171,8 @@ def listening(outlets: Outlets) -> Iterator[None]:
 def _command(outlets: Outlets, running: JobAttempt) -> None:
     """Collect the command that the real adapter would send for this job, and the files that would be on the host while it runs."""
     running.check()
+    for earlier in running.job.preceded_by:
+        _command(outlets, JobAttempt(running.host, earlier, running.number, running.fence))
     values = {**running.values(Layout()), "N": "mark", "wait": 1}
     outlets.add("argv", assemble(values, "base", "journal", "start"))
     prepared = recipe(running.job.op)

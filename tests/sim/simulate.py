@@ -29,7 +29,7 @@ def cluster(*names: str, roles: dict[str, list[str]] | None = None, **more: obje
 async def job_runs(sim: Simulation, machine: str, step: str) -> None:
     """Wait until a job of this step runs on the machine."""
     for _ in range(100_000):
-        if any(run.key[0] == step for run in sim.model.machine(machine).jobs.running()):
+        if any((run.step or run.key[0]) == step for run in sim.model.machine(machine).jobs.running()):
             return
         await asyncio.sleep(0.1)
     raise AssertionError(f"{step} never ran on {machine}")

@@ -48,6 +48,8 @@ class ActionType:
     """True if it adds or readdresses a member of etcd. Two phases may plan such actions in one pass, and only one of them starts."""
     overlaps: bool = False
     """True if its phase may begin the next action of this type before this one ends. Its host is observed meanwhile, to tell when."""
+    only_api: bool = False
+    """True if it changes nothing but objects in the cluster's API, so that its host need not be observed afterwards."""
     permit: Permit | None = None
     """When it may run, if that differs from `Phase.permit`."""
 
@@ -77,6 +79,8 @@ class Action:
     """True if it takes its host out of service and repairs nothing, so that it waits for `spec.rollout.gates`."""
     watch: tuple[str, ...] = ()
     """Hosts to observe while it waits, because what it waits for happens there without an action of ours."""
+    watch_slowly: bool = False
+    """True if the end of its wait shows elsewhere, so that `watch` only keeps the facts of those hosts recent."""
     job: str = ""
     """Journal step of its long job. A new operator may start the action while this job still runs, and then waits for the job's end."""
     undoes: str = ""

@@ -56,6 +56,8 @@ FAST_PASS = 0.1
 A longer pass (thousands of hosts) is followed by a pause of the same length. Actions that end meanwhile share the
 next pass.
 """
+FEW_HOSTS = 20
+"""Number of hosts up to which no pause follows. Their pass is slow only on a busy machine, and has few actions to share."""
 LONGEST_PAUSE = 2.0
 """Seconds that this pause lasts at most."""
 
@@ -389,7 +391,7 @@ class Engine:
         """
         interval = self._polling.interval(view, plans, report)
         happened = await self._scheduler.wait(self._changed, self._background.tasks, interval)
-        if happened and cost > FAST_PASS:
+        if happened and cost > FAST_PASS and len(view.hosts) > FEW_HOSTS:
             await asyncio.sleep(min(cost, LONGEST_PAUSE))
         if not happened and not self._changed.is_set():
             await self._polling.poll(view, plans, report)

@@ -132,23 +132,28 @@ class Executor:
         self._steps_run.add((host, job.step))
         port = self._observer.port(host)
         if running is not None and running.state == "running":
-            attached = Job(job.step, running.digest, job.op, job.timeout)
+            attached = replace(job, digest=running.digest)
             self._attempts[host, job.step] = running.attempt
             result = await port.run(attached, running.attempt, fence)
             if running.digest != job.digest:
                 text = f"running {job.step}: an earlier run with other inputs has just ended"
                 raise TransientError(text, host=host, step=job.step)
         else:
-            observed_attempts = facts.attempts(job.step) if facts else 0
-            started_attempts = self._attempts.get((host, job.step), 0)
-            attempt = max(observed_attempts, started_attempts) + 1
-            self._attempts[host, job.step] = attempt
-            result = await port.run(job, attempt, fence, query)
+            result = await port.run(job, self._next_attempt(host, job, facts), fence, query)
         if query is not None and result.facts is not None:
             self.returned[host] = ReturnedFacts(query, result.facts, monotonic() - result.facts_age)
         if result.rc != 0:
             raise _job_error(host, job, result, reason)
         return result
+
+    def _next_attempt(self, host: str, job: Job, facts: HostFacts | None) -> int:
+        """Count a new attempt, and return its number. All steps of the job share it, so none of them may have had it."""
+        steps = [each.step for each in job.steps]
+        observed_attempts = max(map(facts.attempts, steps)) if facts else 0
+        started_attempts = max(self._attempts.get((host, step), 0) for step in steps)
+        attempt = max(observed_attempts, started_attempts) + 1
+        self._attempts.update(((host, step), attempt) for step in steps)
+        return attempt
 
     def _affected_machine(self, host: str, job: Job) -> str | None:
         """Return the ID of the machine that loses something by this job, by the newest knowledge. None if that is unknown."""
@@ -381,11 +386,12 @@ def _job_error(host: str, job: Job, result: JobResult, reason: Reason) -> JobFai
             cause += f": {line.strip()[:300]}"
         if result.output.strip() == OWN_FAILURE:
             reason = Reason.HOST_CHANGE_FAILED
+    step = next((each.step for each in job.preceded_by if each.step == result.output.strip()), job.step)
     return JobFailed(
-        f"running {job.step} on {host}: {cause}",
+        f"running {step} on {host}: {cause}",
         reason=reason,
         host=host,
-        step=job.step,
+        step=step,
         exit_code=result.rc,
         output=result.log,
         unit=result.unit,

@@ -5,11 +5,13 @@ from __future__ import annotations
 import asyncio
 import zlib
 from collections.abc import Mapping
+from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.plan import PhasePlan
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Kind
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.background_observer import BackgroundObserver
 from sealcluster.engine.backoff import CREDENTIAL_REASONS
@@ -22,6 +24,8 @@ from sealcluster.status.report import Report
 
 POLL = 1.0
 """Seconds between observations of what actions wait for, while a cluster is being built."""
+SLOW_POLL = 4.0
+"""Seconds between observations that only keep facts recent meanwhile."""
 SETTLING = 180.0
 """Seconds after the last change during which a node that is not Ready counts as starting, not as broken."""
 RESYNC = 50.0
@@ -98,6 +102,7 @@ class Polling:
     def __post_init__(self) -> None:
         self._active_at = float("-inf")
         self._refreshed_at = float("-inf")
+        self._cluster_polled_at = float("-inf")
         self._idle_rounds = 0
 
     def active(self, now: float) -> None:
@@ -166,15 +171,28 @@ class Polling:
         if view.problems or awaits_a_ca:
             await self.observer.load_records()
         known = self.observer.observations
-        watched = self.scheduler.blocked | _watched(view, plans)
+        recent = {name for name, seen in known.items() if now - seen.observed_at < SLOW_POLL}
+        watched = _watched(view, plans, recent)
         failing = {name for name, seen in known.items() if seen.error is not None and seen.retry_at <= now}
         under_repair = {name for name in self._under_repair(view, report) if now - known[name].observed_at >= REPAIR}
         stale = {name for name, seen in known.items() if now - seen.observed_at >= RESYNC}
-        due = (watched | failing | under_repair | stale) - self.scheduler.hosts
+        due = (watched | self.scheduler.blocked | failing | under_repair | stale) - self.scheduler.hosts
         due |= watched & {each.host for each in self.scheduler.running.values() if each.type.overlaps}
-        self.background.observe_hosts(sorted(due | self._hosts_to_probe(now)))
+        self.background.observe_hosts(sorted(due))
+        if now - self._cluster_polled_at < SLOW_POLL and self._awaits_only_jobs(plans):
+            return
+        self._cluster_polled_at = now
+        self.background.observe_hosts(sorted(self._hosts_to_probe(now)))
         if view.initialized:
             self.background.observe_cluster()
+
+    def _awaits_only_jobs(self, plans: Mapping[str, PhasePlan]) -> bool:
+        """Return True while a job runs after which the API is observed anyway, and no action waits for a part of the cluster."""
+        phases = self.scheduler.planner.phases
+        if not any(action.job and phases[action.phase].changes_nodes for action in self.scheduler.changing.values()):
+            return False
+        awaited = filter(None, (action.awaited for action in all_actions(plans)))
+        return all(each.kind is not Kind.HEALTH for each in awaited)
 
     def _hosts_to_probe(self, now: float) -> set[str]:
         """Return the hosts that are to probe the pod network now, or to repeat a failed test. Housekeeping does not postpone that."""
@@ -231,21 +249,22 @@ def _is_unhealthy(view: ClusterView) -> bool:
     return view.initialized and not view.healthy
 
 
-def _watched(view: ClusterView, plans: Mapping[str, PhasePlan]) -> set[str]:
+def _watched(view: ClusterView, plans: Mapping[str, PhasePlan], recent: AbstractSet[str] = frozenset()) -> set[str]:
     """Return the hosts whose next observation may let a waiting action begin.
 
     These are the hosts that it names, and those whose etcd did not answer: changes of other control-plane hosts wait
-    for that member.
+    for that member. An action that watches slowly does without the hosts whose observation is `recent`.
     """
     waiting = [action for action in all_actions(plans) if action.waiting_for]
     if not waiting:
         return set()
     names: set[str] = set()
+    slowly: set[str] = set()
     for action in waiting:
-        names.update(action.watch)
+        (slowly if action.watch_slowly else names).update(action.watch)
     for host in view.joined_control_plane:
-        if host.facts is None:
+        if host.facts is None or host.name in slowly:
             continue
         if host.facts.etcd is None or not host.facts.etcd.healthy:
             names.add(host.name)
-    return names
+    return names | (slowly - recent)

@@ -66,6 +66,8 @@ class JobAttempt:
         for field, value in (("step", self.job.step), ("digest", self.job.digest), ("cluster id", self.fence.cluster_id)):
             if not WORD.fullmatch(value):
                 raise ValueError(f"starting a job on host {self.host}: {field} {value!r} is not a single plain word")
+        for earlier in self.job.preceded_by:
+            replace(self, job=earlier).check()
 
     def failure(self, cause: str, reason: Reason | None = None, remedy: str = "") -> TransientError:
         """Return the error for something that has kept this attempt from a result."""
@@ -92,15 +94,28 @@ class JobAttempt:
 
     def files(self, layout: Layout) -> JobFiles:
         """The job's files: its script with shared functions, the wrapper, and the inputs."""
-        steps = recipe(self.job.op)
         values = self.values(layout)
         directory = f"{layout.prefix}/var/lib/sealcluster/jobs/{self.directory}"
-        shared: dict[str, Value] = {name: values[name] for name in ("R", "step", "digest", "attempt", "flush")}
-        shared |= {"d": directory, "PATH": layout.path}
-        script = STRICT + assemble({**shared, "N": nonce()}, "env", *SHARED) + ". ./in/vars\n" + assemble({}, *steps.scripts)
         supervision = {"seconds": values["seconds"], "final": values["final"], "watched": unit_of(self.job.op)}
-        wrapper = program("wrapper", shared | supervision)
-        return steps.inputs.put("run", script).put("wrapper", wrapper)
+        wrapper = program("wrapper", {**self._journal_values(layout, self.job), "d": directory, "PATH": layout.path, **supervision})
+        return self._step_files(layout, self.job, directory).put("wrapper", wrapper)
+
+    def _journal_values(self, layout: Layout, job: Job) -> dict[str, Value]:
+        """Return the variables with which a script writes the journal entries of this step."""
+        return {"R": layout.prefix, "step": job.step, "digest": job.digest, "attempt": self.number, "flush": not is_repeatable(job.op)}
+
+    def _step_files(self, layout: Layout, job: Job, directory: str) -> JobFiles:
+        """Return the inputs of a step, and the script `run`, which begins with the steps that precede it."""
+        own = recipe(job.op)
+        script = STRICT
+        for number, earlier in enumerate(job.preceded_by):
+            place = f"in/steps/{number}"  # below `in`, so that its secrets are deleted with those of the job
+            own.inputs.include(place, self._step_files(layout, earlier, f"{directory}/{place}"))
+            own.inputs.put(f"{place}/start", program("earlier_step", {**self._journal_values(layout, earlier), "place": place}))
+            script += f"/bin/sh {place}/start || exit\n"
+        values = {**self._journal_values(layout, job), "d": directory, "PATH": layout.path, "N": nonce()}
+        script += assemble(values, "env", *SHARED) + ". ./in/vars\n" + assemble({}, *own.scripts)
+        return own.inputs.put("run", script)
 
 
 class JobRunner:
@@ -113,7 +128,7 @@ class JobRunner:
         """See `core.ports.HostPort.run`."""
         attempt.check()
         archive = attempt.files(self._layout).tar()
-        redact = self._connection.redact.plus(secrets_of(attempt.job.op))
+        redact = self._connection.redact.plus([secret for step in attempt.job.steps for secret in secrets_of(step.op)])
         deadline: float | None = None
         while True:
             before = self._connection.commands

@@ -40,6 +40,10 @@ class JobFiles:
         self._files[path] = content.encode() if isinstance(content, str) else content
         return self
 
+    def include(self, directory: str, other: JobFiles) -> None:
+        """Add the files of another job below this directory."""
+        self._files.update((f"{directory}/{path}", content) for path, content in other._files.items())
+
     def tar(self) -> bytes:
         """The files as a tar archive."""
         return tar_of(self._files, 0o600)

@@ -164,8 +164,7 @@ class StatusWriter:
 def outline(status: Mapping[str, Any]) -> tuple[Any, ...]:
     """The urgent parts of a status: conditions without messages, generation, phase, current step, and the answer to a retry."""
     conditions = [(c.get("type"), c.get("status"), c.get("reason"), c.get("observedGeneration")) for c in status.get("conditions") or ()]
-    progress = status.get("progress") or {}
-    step = progress.get("phase"), progress.get("done")
+    step = (status.get("progress") or {}).get("phase")
     return conditions, status.get("observedGeneration"), status.get("phase"), step, status.get("lastHandledRetryAt")
 
 

@@ -188,7 +188,7 @@ class Phase(ABC):
 
         `view` is a function, because gathering the current view is too slow to do for each of thousands of actions.
         """
-        return (action.host,) if action.host else ()
+        return (action.host,) if action.host and not action.type.only_api else ()
 
     def conditions(self, view: ClusterView, plan: PhasePlan) -> Mapping[ConditionType, ConditionValue]:
         """Return the status conditions that only this phase can determine."""

@@ -3,8 +3,6 @@
 A cluster that has lost them never gets new ones here.
 """
 
-from collections.abc import Callable, Iterable
-
 from sealcluster.api.conditions import Reason
 from sealcluster.core.permits import CLUSTER_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
@@ -70,7 +68,3 @@ class CertificateAuthorities(Phase):
         """Create and store the CAs and keys, and record that they exist."""
         pki = await context.certs.create(certificate_policy(view), custom=view.custom_cas.given)
         await context.executor.create_pki(pki)
-
-    def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:
-        """Return the hosts to observe again: the control plane, whose certificates can be checked only with the CAs."""
-        return [h.name for h in view().control_plane]

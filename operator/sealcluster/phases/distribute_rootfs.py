@@ -15,6 +15,7 @@ from dataclasses import replace
 from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
+from sealcluster.core.errors import JobFailed
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB
 from sealcluster.core.objects import short_list
@@ -33,6 +34,7 @@ from sealcluster.rules.distribute_rootfs import (
     PARTS_REPOSITORY,
     PREPARE_JOB,
     common_layers,
+    is_installing,
     next_rootfs,
     part_digests,
     parts_digest,
@@ -102,14 +104,15 @@ class DistributeRootfs(Phase):
                 host.name,
                 why="its content differs from the images",
                 waiting_for=_waiting_for_pki(view),
-                job=ROOTFS_PARTS_JOB,
+                job=_step_to_resume(view, host),
             )
         why = "the host lacks parts of the images"
         registry = view.registry
         if registry is None or not self._can_download(view, host, registry):
             return Action(self.name, SEND, host.name, why=why, upload=True)
         waiting_for = None if _registry_offers_parts(view, host, registry) else waits.registry(registry.name)
-        return Action(self.name, FETCH, host.name, why=why, waiting_for=waiting_for, job=FETCH_JOB)
+        step = ROOTFS_FILES_JOB if _installs_with_download(view, host) else FETCH_JOB
+        return Action(self.name, FETCH, host.name, why=why, waiting_for=waiting_for, job=step)
 
     def _plan_offer(self, view: ClusterView, ring: Sequence[str]) -> Action:
         """Return the action with which the registry host begins to serve parts to the other hosts of the ring."""
@@ -165,6 +168,8 @@ class DistributeRootfs(Phase):
         host = view.hosts[action.host]
         if action.type is INSTALL:
             await self._install(context, view, host)
+        elif action.type is FETCH:
+            await self._fetch(context, view, host)
         elif action.type is PREPARE:
             await self._prepare(context, view, host)
         elif action.type is OFFER:
@@ -175,7 +180,7 @@ class DistributeRootfs(Phase):
             await self._transfer(context, view, host, action)
 
     async def _transfer(self, context: Context, view: ClusterView, host: HostView, action: Action) -> None:
-        """Bring the missing parts to the host: over SSH, from its peers or from the registry, as the action says."""
+        """Bring the missing parts to the host: over SSH or from its peers, as the action says."""
         parts = part_digests(view, host)
         if action.type is EXCHANGE and not view.joined(host):
             parts += common_layers(view, host)
@@ -183,11 +188,9 @@ class DistributeRootfs(Phase):
         needed = tuple(part for part in parts if part in missing)
         if action.type is SEND:
             await context.executor.send(host.name, needed, context.progress)
-        elif action.type is EXCHANGE:
+        else:
             job = _exchange_job(view, action, await context.executor.pieces(needed))
             await context.executor.run(host.name, job, reason=Reason.DISTRIBUTION_FAILED)
-        else:
-            await context.executor.run(host.name, _fetch_job(view, host, needed), reason=Reason.REGISTRY_FAILED, ends_action=True)
 
     async def _prepare(self, context: Context, view: ClusterView, host: HostView) -> None:
         """Bring the parts of the host's next update to it, and unpack them beside what it runs."""
@@ -200,25 +203,66 @@ class DistributeRootfs(Phase):
             await context.executor.send(host.name, missing, context.progress)
         await context.executor.run(host.name, job, reason=Reason.DISTRIBUTION_FAILED)
 
+    async def _fetch(self, context: Context, view: ClusterView, host: HostView) -> None:
+        """Download the parts that the host lacks from the registry. On a new host, the same job installs them."""
+        job = _fetch_job(view, host, tuple(dict.fromkeys(part_digests(view, host))))
+        if _installs_with_download(view, host):
+            job = _files_job(view, host).after(job, _parts_job(view, host))
+        try:
+            await context.executor.run(host.name, job, reason=Reason.DISTRIBUTION_FAILED, ends_action=True)
+        except JobFailed as error:
+            if error.step == FETCH_JOB and error.reason is Reason.DISTRIBUTION_FAILED:
+                error.reason = Reason.REGISTRY_FAILED
+            raise
+
     async def _install(self, context: Context, view: ClusterView, host: HostView) -> None:
         """Unpack the parts unless that was done, then write the files that are rendered for this host."""
-        root = paths.rootfs(view.name)
-        files = tuple(File(f"{root}/{file.path}", file.content, file.mode) for file in rootfs_files(view, host))
-        assert host.facts is not None
-        written = {path for path, file in host.facts.files.items() if file.recorded and path.startswith(f"{root}/")}
-        if former := tuple(sorted(written - {file.path for file in files})):
+        if former := _former_files(view, host):
             # They may have replaced files of the images. Under this step, their removal has the parts unpacked again.
             removal = Job(ROOTFS_PARTS_JOB, digest("without", *former), PutFiles(remove=former), timeout=120)
             await context.executor.run(host.name, removal, reason=Reason.DISTRIBUTION_FAILED)
             return
+        job = _files_job(view, host)
         if not host.done(ROOTFS_PARTS_JOB, parts_digest(view, host)):
-            is_registry_host = any(other.name == host.name for other in view.registry_hosts)
-            will_offer_parts = is_registry_host and len(view.desired) > 1
-            op = InstallRootfs(root, part_digests(view, host), keep_parts=will_offer_parts or keeps_images(view, host))
-            parts_job = Job(ROOTFS_PARTS_JOB, parts_digest(view, host), op, timeout=900)
-            await context.executor.run(host.name, parts_job, reason=Reason.DISTRIBUTION_FAILED)
-        files_job = Job(ROOTFS_FILES_JOB, rootfs_digest(view, host), PutFiles(files), timeout=120)
-        await context.executor.run(host.name, files_job, reason=Reason.DISTRIBUTION_FAILED, ends_action=True)
+            job = job.after(_parts_job(view, host))
+        await context.executor.run(host.name, job, reason=Reason.DISTRIBUTION_FAILED, ends_action=True)
+
+
+def _installs_with_download(view: ClusterView, host: HostView) -> bool:
+    """Return True for a new host whose files can be rendered. It has nothing that the installation could replace."""
+    is_new = not view.joined(host) and host.last_run(ROOTFS_PARTS_JOB) is None
+    return is_new and bool(view.updates.rootfs_digests.get(host.name))
+
+
+def _step_to_resume(view: ClusterView, host: HostView) -> str:
+    """Return the step of the running job that installs the desired root file system; empty if there is none.
+
+    Any other job has to end first, such as one of an earlier release that only unpacks the parts.
+    """
+    return ROOTFS_FILES_JOB if is_installing(view, host) else ""
+
+
+def _former_files(view: ClusterView, host: HostView) -> tuple[str, ...]:
+    """Return the paths of the files that were once rendered for this host, and are not wanted any more."""
+    assert host.facts is not None
+    root = paths.rootfs(view.name)
+    written = {path for path, file in host.facts.files.items() if file.recorded and path.startswith(f"{root}/")}
+    return tuple(sorted(written - {f"{root}/{file.path}" for file in rootfs_files(view, host)}))
+
+
+def _parts_job(view: ClusterView, host: HostView) -> Job:
+    """Return the job that unpacks the parts."""
+    is_registry_host = any(other.name == host.name for other in view.registry_hosts)
+    will_offer_parts = is_registry_host and len(view.desired) > 1
+    op = InstallRootfs(paths.rootfs(view.name), part_digests(view, host), keep_parts=will_offer_parts or keeps_images(view, host))
+    return Job(ROOTFS_PARTS_JOB, parts_digest(view, host), op, timeout=900)
+
+
+def _files_job(view: ClusterView, host: HostView) -> Job:
+    """Return the job that writes the files which are rendered for this host."""
+    root = paths.rootfs(view.name)
+    files = tuple(File(f"{root}/{file.path}", file.content, file.mode) for file in rootfs_files(view, host))
+    return Job(ROOTFS_FILES_JOB, rootfs_digest(view, host), PutFiles(files), timeout=120)
 
 
 def _preparation(view: ClusterView, host: HostView) -> Job:

@@ -105,6 +105,8 @@ class JoinControlPlane(Phase):
                     watch = (changing,)
                 elif not view.backing_off(self.key(host.name, JOIN)):
                     first = host.name
+            elif kind is JOIN and first in finishing and first != host.name:
+                watch = finishing  # whatever else it waits for, it cannot begin before that vote
             yield self._action(view, host, kind, waiting_for, watch)
 
     def _problem(self, view: ClusterView, host: HostView) -> Problem | None:
@@ -140,7 +142,8 @@ class JoinControlPlane(Phase):
         watch: tuple[str, ...],
     ) -> Action:
         """Return the action of this kind for a host that is to join."""
-        action = Action(self.name, kind, host.name, why=WHY, waiting_for=waiting_for, watch=watch)
+        is_being_prepared = waiting_for in (waits.ITS_BOOTSTRAP, waits.ITS_CERTIFICATES)
+        action = Action(self.name, kind, host.name, why=WHY, waiting_for=waiting_for, watch=watch, watch_slowly=is_being_prepared)
         if kind is JOIN:
             return replace(action, job=JOIN_JOB)
         failed_join = self.key(host.name, JOIN)

@@ -25,7 +25,7 @@ from sealcluster.phases.steps.kubelet_certificates import renew_kubelet, trusted
 from sealcluster.rules import waits
 from sealcluster.rules.certificates import kubelet_expired, kubelet_fell_back
 
-APPROVE = ActionType("approve", "approve the kubelet's serving certificate", Stops.NOTHING)
+APPROVE = ActionType("approve", "approve the kubelet's serving certificate", Stops.NOTHING, only_api=True)
 REPLACE = ActionType("replace", "replace the kubelet's certificates", Stops.NOTHING, permit=UPKEEP.also_during(*WITHOUT_ETCD))
 
 REPLACE_JOB = "kubelet-expired-certificates"

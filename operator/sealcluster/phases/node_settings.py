@@ -9,7 +9,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.taints import managed_taints, taint_id, wanted_taints
 
-UPDATE = ActionType("update", "update labels and taints", Stops.NOTHING)
+UPDATE = ActionType("update", "update labels and taints", Stops.NOTHING, only_api=True)
 
 
 class NodeSettings(Phase):

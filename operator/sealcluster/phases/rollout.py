@@ -431,7 +431,8 @@ class Rollout(Phase):
         was_in_maintenance = was_drained_for_maintenance(host)
         why = "its maintenance has ended" if was_in_maintenance else "its update has ended"
         waiting_for = _reason_not_to_uncordon(view, host)
-        return Action(self.name, UNCORDON, host.name, why=why, waiting_for=waiting_for, watch=(host.name,))
+        awaits_api = reason_to_await_reboot(view, host) is None
+        return Action(self.name, UNCORDON, host.name, why=why, waiting_for=waiting_for, watch=(host.name,), watch_slowly=awaits_api)
 
     # --- carrying out the actions ------------------------------------------------------------------------------
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:

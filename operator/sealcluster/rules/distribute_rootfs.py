@@ -88,10 +88,18 @@ def parts_digest(view: ClusterView, host: HostView) -> str:
     return view.updates.revision(host).parts
 
 
+def is_installing(view: ClusterView, host: HostView) -> bool:
+    """Return True if the job that installs the desired root file system runs, and is past its download."""
+    wanted = view.updates.rootfs_digests.get(host.name)
+    if not wanted or not host.running(ROOTFS_FILES_JOB, wanted):
+        return False
+    return host.last_run(ROOTFS_PARTS_JOB) is not None
+
+
 def parts_present(view: ClusterView, host: HostView) -> bool:
     """Return True if no part has to be sent: all are in the host's store, installed, or being installed."""
     identity = parts_digest(view, host)
-    if host.done(ROOTFS_PARTS_JOB, identity) or host.running(ROOTFS_PARTS_JOB, identity):
+    if host.done(ROOTFS_PARTS_JOB, identity) or host.running(ROOTFS_PARTS_JOB, identity) or is_installing(view, host):
         return True
     return host.facts is not None and set(part_digests(view, host)) <= host.facts.parts
 

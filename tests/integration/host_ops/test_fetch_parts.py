@@ -11,9 +11,10 @@ from typing import ClassVar
 
 import pytest
 
-from sealcluster.core.ops import FetchParts
+from sealcluster.core.ops import FetchParts, File, InstallRootfs, PutFiles
 from sealcluster.core.ports import FactsQuery
-from sshkit.ops import do, done
+from sshkit.machine import OURS, job
+from sshkit.ops import ROOT, do, done, part, tree
 
 
 class Distribution(BaseHTTPRequestHandler):
@@ -126,3 +127,27 @@ async def test_parts_come_straight_from_the_server(m1, server, tmp_path):
     result = await do(m1, FetchParts("127.0.0.1:9", "sealcluster/parts", ("ab" * 32,), "admin", "swordfish"))
     assert "1 failed" in result.log
     assert Distribution.seen == []
+
+
+async def test_one_job_downloads_and_installs_and_journals_each_step(m1, server):
+    digest = part(m1, {"bin/a": b"a"})
+    stored = m1.box.state / "store" / digest
+    content = stored.read_bytes()
+    stored.unlink()
+    fetch = FetchParts(f"127.0.0.1:{server.server_port}", "sealcluster/parts", (digest,), "admin", "swordfish")
+    merged = job(PutFiles((File(f"{ROOT}/conf", b"c"),)), "files").after(job(fetch, "fetch"), job(InstallRootfs(ROOT, (digest,)), "parts"))
+
+    async def states():
+        return [f"{step} {entry.state}" for step, entry in (await m1.port_.facts(FactsQuery())).journal.items()]
+
+    result = await m1.port_.run(merged, 1, OURS)
+    assert (result.rc, result.output, "404" in result.log) == (1, "fetch\n", True)
+    assert (await states())[-2:] == ["fetch failed", "files failed"]
+    assert not m1.file(ROOT).exists()
+
+    server.RequestHandlerClass.blobs = {digest: content}
+    result = await m1.port_.run(merged, 2, OURS)
+    assert (result.rc, result.output) == (0, ""), result.log
+    assert (await states())[-3:] == ["fetch done", "parts done", "files done"]
+    assert tree(m1.file(ROOT)) == {"bin/a": b"a", "conf": b"c"}
+    assert not list(m1.box.state.rglob("curlrc")), "it has the password"

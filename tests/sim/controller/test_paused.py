@@ -8,9 +8,9 @@ from sim.simulate import cluster, job_runs, simulate
 from simulator.model import timing
 
 
-@pytest.mark.parametrize("step", ["rootfs-parts", "certificate-requests"])
+@pytest.mark.parametrize("step", ["registry-prepare", "certificate-requests"])
 def test_an_action_of_several_jobs_stops_after_the_one_that_runs(monkeypatch, step):
-    monkeypatch.setitem(timing.RANGES, "InstallRootfs", (60.0, 61.0))
+    monkeypatch.setitem(timing.RANGES, "PrepareRegistry", (60.0, 61.0))
 
     async def scenario(sim):
         await job_runs(sim, "m1", step)

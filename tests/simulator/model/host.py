@@ -8,6 +8,7 @@ import hashlib
 import shlex
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
+from itertools import pairwise
 from pathlib import Path
 
 from sealcluster.api.conditions import Reason
@@ -188,7 +189,9 @@ class ModelHost:
     def _redacted(self, job: Job, result: JobResult) -> JobResult:
         """Mask secrets in the logs, as the real adapter does."""
         c = self.target.credentials
-        redact = Redactor((c.password, c.private_key, c.passphrase, c.become_password)).plus(secrets_of(job.op))
+        redact = Redactor((c.password, c.private_key, c.passphrase, c.become_password)).plus(
+            [secret for step in job.steps for secret in secrets_of(step.op)]
+        )
         return masked(result, redact)
 
     def _start(self, machine: Machine, job: Job, attempt: int, fence: Fence) -> JobRun | None:
@@ -210,8 +213,7 @@ class ModelHost:
         yields_to_timer = job.step != FENCE and not isinstance(job.op, CleanHost | ReleaseHost)
         if yields_to_timer and any(other.key[0] == TIMER_JOB for other in machine.jobs.running()):
             return None
-        self.model.note(f"{machine.name}: start {job.step} #{attempt} {job.digest[:8]} ({type(job.op).__name__})")
-        self.model.ledger.started(self.model.now(), (f"{machine.name}/{machine.era}", *key))
+        self._note_start(machine, job.steps[0], attempt)
         self.model.ledger.on_job(machine.name, job.step)
         stops_timer = isinstance(job.op, ReleaseHost) and [other.key[0] for other in machine.jobs.running()] == [TIMER_JOB]
         if isinstance(job.op, CleanHost) or stops_timer:
@@ -225,13 +227,18 @@ class ModelHost:
             if not harmless and conflicts_with(type(job.op).__name__, other.kind):
                 self.model.violate(f"{machine.name}: {job.step} #{attempt} started while {other.key[0]} #{other.key[2]} runs")
         if job.step != FENCE:
-            data_disks.judge_job(self.model, machine, type(job.op).__name__)
+            for step in job.steps:
+                data_disks.judge_job(self.model, machine, type(step.op).__name__)
         flushed = not is_repeatable(job.op)
         run = JobRun(key, type(job.op).__name__)
         machine.jobs.runs[key] = run
         machine.record(JournalEntry(job.step, job.digest, attempt, "started", None, self.model.now() + machine.skew), flushed=flushed)
         run.task = self.model.spawn(self._carry_out(machine, job, run), f"{machine.name}/{job.step}#{attempt}")
         return run
+
+    def _note_start(self, machine: Machine, job: Job, attempt: int) -> None:
+        self.model.note(f"{machine.name}: start {job.step} #{attempt} {job.digest[:8]} ({type(job.op).__name__})")
+        self.model.ledger.started(self.model.now(), (f"{machine.name}/{machine.era}", job.step, job.digest, attempt))
 
     async def install(self, installation: Installation) -> JobResult:
         """Install packages. Nothing comes of it if the machine goes down meanwhile."""
@@ -291,13 +298,32 @@ class ModelHost:
                 exit_code=77,
             )
 
+    async def _earlier_steps(self, machine: Machine, job: Job, run: JobRun) -> JobResult | None:
+        """Run the steps that precede the job's own. Return the result of the one that fails, if any."""
+        attempt = run.key[2]
+        for step, following in pairwise(job.steps):
+            run.step = step.step
+            entry = JournalEntry(step.step, step.digest, attempt, "started", None, self.model.now() + machine.skew)
+            machine.record(entry, flushed=False)
+            result = await carry_out(Execution(self.model, machine, step))
+            state = "failed" if result.rc else "done"
+            machine.record(replace(entry, state=state, rc=result.rc, time=self.model.now() + machine.skew), flushed=False)
+            self.model.note(f"{machine.name}: end {step.step} #{attempt} rc={result.rc} ")
+            await asyncio.sleep(0)  # the power may be lost between two steps
+            if result.rc:
+                return replace(result, output=step.step)
+            self.model.ledger.successes[f"{machine.name}/{machine.era}", step.step, step.digest] += 1
+            self._note_start(machine, following, attempt)
+        run.step = ""
+        return None
+
     async def _carry_out(self, machine: Machine, job: Job, run: JobRun) -> None:
         execution = Execution(self.model, machine, job)
         try:
             async with asyncio.timeout(job.timeout):
-                result = await carry_out(execution)
+                result = await self._earlier_steps(machine, job, run) or await carry_out(execution)
         except TimeoutError:
-            result = JobResult(124, "\n".join([*execution.log, f"ended after {job.timeout:.0f}s"]), "", job.timeout)
+            result = JobResult(124, "\n".join([*execution.log, f"ended after {job.timeout:.0f}s"]), run.step, job.timeout)
         run.result, run.task = result, None
         if result.rc == 0:
             self.model.ledger.successes[f"{machine.name}/{machine.era}", job.step, job.digest] += 1

@@ -19,6 +19,8 @@ class JobRun:
     key: Key
     kind: str
     """Class name of its operation."""
+    step: str = field(default="", kw_only=True)
+    """The step that a job of several has reached."""
     task: asyncio.Task[None] | None = None
     result: JobResult | None = None
     ended: asyncio.Event = field(default_factory=asyncio.Event)

@@ -72,16 +72,19 @@ async def test_the_first_status_is_written_at_once(writer: StatusWriter, client:
 async def test_minor_changes_wait_and_only_the_newest_is_written(writer: StatusWriter, client: FakeClient, clock: ManualClock) -> None:
     writer.offer(status("a"))
     await settle()
-    for text in "bcd":
+    for done, text in enumerate("bcd", 1):
         await clock.advance(MIN_INTERVAL / 4)
-        writer.offer(status(text))
+        writer.offer(status(text, done=done))
     await settle()
     assert client.applied == [status("a")]
     await clock.advance(MIN_INTERVAL / 4)
-    assert client.applied == [status("a"), status("d")]
+    assert client.applied == [status("a"), status("d", done=3)]
 
 
-@pytest.mark.parametrize("urgent", [status(ready="True"), status(done=1), status(generation=2), {**status(), "lastHandledRetryAt": "now"}])
+@pytest.mark.parametrize(
+    "urgent",
+    [status(ready="True"), {**status(), "progress": {"phase": "next"}}, status(generation=2), {**status(), "lastHandledRetryAt": "now"}],
+)
 async def test_urgent_changes_are_written_at_once(writer: StatusWriter, client: FakeClient, urgent: dict[str, Any]) -> None:
     writer.offer(status())
     await settle()
@@ -155,8 +158,8 @@ async def test_endless_conflicts_are_repeated_later(writer: StatusWriter, client
 
 
 async def test_the_object_is_looked_up_once(writer: StatusWriter, client: FakeClient) -> None:
-    for done in range(5):
-        writer.offer(status(done=done))
+    for generation in range(5):
+        writer.offer(status(generation=generation))
         await settle()
     assert (len(client.applied), client.looked) == (5, 1)
 
