@@ -43,6 +43,7 @@ _ONLY_IF_SET = frozenset(
         "awaited_removal",
         "data",
         "descriptions",
+        "ecdsa_keys",
         "first_registry_password",
         "former_rootfs",
         "keeps_images",
@@ -531,6 +532,8 @@ class StateRecord(Record):
     """A `RegistryTls`. Recorded like `hardened`, and as the cluster changes to a rootfs image with or without TLS."""
     first_registry_password: str = field(default="", repr=False)
     """The registry's first password, once it is replaced. It remains the salt of the add-ons' digests."""
+    ecdsa_keys: bool = False
+    """True if control-plane hosts may create P-256 keys (`rules.certificates.creates_ecdsa_keys`). Recorded like `hardened`."""
     adopted: bool = False
     """True if another tool has made the cluster. Recorded before the first host is claimed."""
     converted: bool = False

@@ -31,6 +31,7 @@ from sealcluster.rules.certificates import (
     RESTART_TIMEOUT,
     authority_files,
     certificates_ready,
+    creates_ecdsa_keys,
     expires_soon,
     hosts_with_old_authorities,
     kubelet_expired,
@@ -225,7 +226,8 @@ class Certificates(Phase):
         authorities = () if keeps_authorities else authority_files(pki)
         key_set = new_key_set(pki, renewal=renewal)
         identity = digest(config, key_set) if key_set else digest(config)
-        job = Job(REQUESTS_JOB, identity, GenerateCSRs(paths.rootfs(view.name), config, authorities, key_set), timeout=120)
+        op = GenerateCSRs(paths.rootfs(view.name), config, authorities, key_set, ecdsa=creates_ecdsa_keys(view, host))
+        job = Job(REQUESTS_JOB, identity, op, timeout=120)
         result = await context.executor.run(host.name, job, reason=Reason.CERTIFICATE_FAILED)
         requests = parse_requests(result.output)
         if renewal:

@@ -27,6 +27,7 @@ from sealcluster.rules import authorisations, waits
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.certificates import certificates_ready
 from sealcluster.rules.dns_patch import dns_patch_for_init
+from sealcluster.rules.etcd.versions import image_of_new_member
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.init_control_plane import init_digest, rootfs_digests, static_files
@@ -138,7 +139,8 @@ class InitControlPlane(Phase):
         if snapshot_digest and not is_running:
             await context.executor.send(host.name, [snapshot_digest], context.progress)
         inputs = cluster_inputs(view)
-        node = patched_node_inputs(view, host)
+        etcd_image = image_of_new_member(view, host)
+        node = patched_node_inputs(view, host, etcd_image)
         dns_patch = dns_patch_for_init(inputs.minor)
         if dns_patch:
             node = replace(node, patches=paths.KUBEADM_PATCHES)
@@ -153,6 +155,7 @@ class InitControlPlane(Phase):
             version=view.version,
             patches=patches_directory(inputs, init=True),
             kubelet=kubelet_patches(view, host),
+            etcd_image=etcd_image,
         )
         job = Job(INIT_JOB, init_digest(view.state.cluster_id, attempt), op, timeout=900)
         await context.executor.run(host.name, job, reason=Reason.KUBEADM_INIT_FAILED)
@@ -184,6 +187,7 @@ class InitControlPlane(Phase):
                 redundant=view.redundant,
                 registry_tls=tls_stage(view),
                 safeguards=True,
+                ecdsa_keys=state.ecdsa_keys or not state.rebuild,
                 guards_volumes=state.guards_volumes or not state.rebuild,
                 protects_hosts=state.protects_hosts or not state.rebuild,
             )

@@ -19,6 +19,7 @@ from sealcluster.rules import waits
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.distribute_rootfs import EXCHANGE_JOB, common_layers, rootfs_ready
+from sealcluster.rules.etcd.versions import image_of_new_member
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.names import PULL_CONTAINER_IMAGES
 from sealcluster.rules.pull_container_images import PULL, PULL_JOB, network_images, pull_digest, pull_op, pulled
@@ -87,6 +88,9 @@ def _pull_job(view: ClusterView, host: HostView) -> Job:
     runs_init = not view.initialized and view.init_host is not None and view.init_host.name == host.name
     if runs_init:
         op = replace(op, role="first")  # it pulls the add-ons while it waits for its control plane
+    etcd_image = "" if view.joined(host) else image_of_new_member(view, host)
+    if etcd_image:
+        op = replace(op, images=(*op.images, etcd_image))
     has_exchanged = host.facts is not None and EXCHANGE_JOB in host.facts.journal
     if has_exchanged and not view.joined(host):
         op = replace(op, layers=common_layers(view, host), optional=network_images(view, host))

@@ -16,7 +16,8 @@ from sealcluster.core.renewal import is_due
 from sealcluster.core.requests import UNLESS_RUNNING, retirement_value
 from sealcluster.core.service_account_keys import Stage, stage_of
 from sealcluster.core.view import ClusterView
-from sealcluster.render.kubeadm.documents import render_csr
+from sealcluster.render.kubeadm.documents import allows_ecdsa_keys, render_csr
+from sealcluster.render.kubeadm.inputs import ClusterInputs
 from sealcluster.rules.kubeadm_inputs import cluster_inputs, node_inputs
 from sealcluster.rules.names import REPLACE_AUTHORITIES, digest_of
 from sealcluster.rules.requests import requested
@@ -86,11 +87,22 @@ def _pki_file(name: str, text: str, mode: int = 0o600) -> File:
 
 def request_config(view: ClusterView, host: HostView) -> bytes:
     """Return the kubeadm configuration from which this host creates its certificate signing requests."""
+    return render_csr(_request_inputs(view, host), node_inputs(view, host)).encode()
+
+
+def creates_ecdsa_keys(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host's new keys are P-256 keys, which take no time to create. Clusters of earlier releases keep RSA."""
+    is_new_cluster = not view.initialized and not view.state.rebuild
+    return (is_new_cluster or view.state.ecdsa_keys) and allows_ecdsa_keys(_request_inputs(view, host))
+
+
+def _request_inputs(view: ClusterView, host: HostView) -> ClusterInputs:
+    """Return the cluster's inputs for the kubeadm that this host has."""
     inputs = cluster_inputs(view)
     has_desired_rootfs = bool(view.images_for(host)) and host.done(ROOTFS_PARTS_JOB, view.updates.revision(host).parts)
     if view.joined(host) and not has_desired_rootfs:  # its kubeadm may be older than the images of the spec
         inputs = replace(inputs, kubernetes_version=view.version_of(host))
-    return render_csr(inputs, node_inputs(view, host)).encode()
+    return inputs
 
 
 def parse_requests(output: str) -> dict[str, str]:

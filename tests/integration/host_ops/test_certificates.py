@@ -5,9 +5,14 @@ import base64
 import shutil
 
 import pytest
+from cryptography import x509
 
+from sealab.gobuild import binary
+from sealab.versions import KUBERNETES
 from sealcluster.core.ops import File, GenerateCSRs, InstallCertificates
 from sealcluster.core.ports import FactsQuery
+from sealcluster.render.kubeadm.documents import render_csr
+from sealcluster.render.kubeadm.inputs import ClusterInputs, NodeInputs
 from sshkit.ops import CONFIG, ROOT, do, done
 
 
@@ -83,6 +88,32 @@ async def test_a_key_that_somebody_else_made_is_requested_for_as_it_is(m1, kubea
     asked = requests((await done(m1, GenerateCSRs(ROOT, CONFIG, ()))).output)
     assert await public_of_request(asked["apiserver"]) == await public_of_key(key)
     assert (pki / "apiserver.key").read_bytes() == key
+
+
+@pytest.mark.binaries
+async def test_the_real_kubeadm_makes_p256_keys_except_for_the_api_server_and_only_where_a_key_is_new(m1):
+    m1.file(f"{ROOT}/bin").mkdir(parents=True, exist_ok=True)
+    m1.file(f"{ROOT}/bin/kubeadm").symlink_to(binary("kubeadm"))
+    config = render_csr(ClusterInputs(KUBERNETES, ()), NodeInputs("m1", "192.0.2.11")).encode()
+
+    async def ask(key_set=""):
+        return requests((await done(m1, GenerateCSRs(ROOT, config, (CA,), key_set, ecdsa=True))).output)
+
+    def with_rsa(asked):
+        return {name for name, pem in asked.items() if x509.load_pem_x509_csr(pem.encode()).public_key().key_size != 256}
+
+    first = await ask()
+    assert with_rsa(first) == {"apiserver"} < set(first)
+    await done(m1, InstallCertificates(dict.fromkeys(first, "CERT\n"), "CA"))
+    key = m1.file("/etc/kubernetes/pki/apiserver.key")
+    assert key.stat().st_mode & 0o777 == 0o600
+    assert await public_of_key(key.read_bytes()) == await public_of_request(first["apiserver"])
+    assert await ask() == first, "a renewal keeps the keys"
+    rotated = await ask("next")
+    assert with_rsa(rotated) == {"apiserver"}
+    assert set(rotated.values()).isdisjoint(first.values())
+    m1.box.tool("openssl", "#!/bin/sh\nexit 127\n")
+    assert with_rsa(await ask("third")) == set(first)
 
 
 async def test_a_certificate_without_its_key_is_refused(m1):

@@ -43,10 +43,21 @@ SMALL, LARGE = "--quota-backend-bytes=1000", "--quota-backend-bytes=9000"
     [
         (etcd("3.5.21", LARGE), etcd("3.5.21", SMALL), "", etcd("3.5.21", SMALL)),
         (etcd("3.5.27"), etcd("3.5.21", LARGE), "", etcd("3.5.27", LARGE)),
-        (etcd("3.5.27", LARGE), etcd("3.5.21", LARGE, "--other"), "", None),
+        (etcd("3.6.5", LARGE), etcd("3.5.21", LARGE, "--other"), "", None),
+        (etcd("3.5.27-0"), etcd("3.5.21-0", "--patched"), "", etcd("3.5.27-0", "--patched")),
+        (etcd("3.5.27-0"), etcd("3.5.24-0"), "v1.33.7", None),
+        (etcd("v3.5.27"), etcd("3.6.5-0"), "v1.34.3", etcd("3.6.5-0")),
         (etcd("3.5.27", LARGE), etcd("3.6.5", SMALL), "v1.34.3", etcd("3.6.5", LARGE)),
     ],
-    ids=["another quota", "a newer etcd keeps its version", "and is not restarted for less", "an upgrade keeps the quota"],
+    ids=[
+        "another quota",
+        "a newer etcd keeps its version",
+        "a newer minor version is not restarted for less",
+        "a late patch gets other changes",
+        "a patch upgrade keeps it",
+        "a tag with v is no newer",
+        "an upgrade keeps the quota",
+    ],
 )
 def test_the_staged_manifest(tmp_path, running, written, version, expected):
     assert staged(tmp_path, running, written, version) == expected

@@ -89,6 +89,14 @@ async def test_the_patch_of_coredns_comes_before_the_users_and_outlasts_settings
     assert (await facts(host)).has_dns_patch
 
 
+async def test_an_upgrade_drops_the_image_of_etcd_that_an_interrupted_join_has_left(host):
+    await done(host, KubeadmConfigure(ROOT, "w1", kubelet=KubeletPatches("defaults")))
+    (host.box.state / "patches/0-etcd").mkdir()
+    (host.box.state / "patches/0-etcd/etcd+strategic.json").write_text("etcd")
+    await done(host, KubeadmUpgrade(ROOT, "v1.35.2", "w1"))
+    assert host.file(CONFIG).read_text().split() == ["defaults"]
+
+
 async def test_the_mark_of_a_cluster_that_protects_its_hosts_is_observed(host):
     assert not (await facts(host)).has_protection_mark
     host.file(PROTECTION_MARK).touch()

@@ -138,6 +138,43 @@ def test_a_refused_update_leaves_the_files_of_others_as_they_are(host):
     assert host.file(GPU_FILE).read_text() == text
 
 
+SERVICE = """#!/bin/sh
+case $1 in
+restart) touch /run/restarted /run/containerd-proxy/env && ln -f /usr/bin/containerd /usr/bin/.running ;;
+show) echo ../run/process ;;
+cat) cat /etc/systemd/system/containerd.service ;;
+esac
+"""
+"""A systemd whose containerd is the program that was installed at its last restart."""
+
+
+def test_containerd_restarts_only_if_it_has_changed_or_does_not_work(host):
+    host.write("/run/tools/systemctl", SERVICE)
+    host.write(f"{ROOT}/bin/crictl", "#!/bin/sh\n[ ! -e /run/hangs ]\n")
+    host.run("mkdir /run/containerd-proxy /run/process && ln -s /usr/bin/.running /run/process/exe").check_returncode()
+
+    def restarts(change="true"):
+        done = host.run(f"{change} && rm -f /run/restarted && bash init-cri.sh")
+        assert done.returncode == 0, done.stderr
+        return host.file("/run/restarted").exists()
+
+    assert restarts()
+    plugin = host.file("/opt/cni/bin/loopback")
+    installed = plugin.stat()
+    assert not restarts()
+    assert plugin.stat().st_ctime_ns == installed.st_ctime_ns
+    assert not restarts("chmod 644 /opt/cni/bin/loopback")
+    assert plugin.stat().st_mode == installed.st_mode
+    assert restarts("sed -i s/asked/wrong/ /usr/bin/containerd")
+    assert "asked" in host.file("/usr/bin/containerd").read_text()
+    assert restarts("echo HTTP_PROXY=http://192.0.2.1 >>/etc/environment && touch -d yesterday /etc/environment")
+    assert restarts(f"touch {THEIRS} && rm {THEIRS}")
+    host.render(sandboxImage="pause:3.10")
+    assert restarts()
+    assert not restarts()
+    assert restarts("touch /run/hangs")
+
+
 def test_an_empty_file_is_no_edit(host):
     ours = host.file(CONFIG).read_text()
     host.write(CONFIG, "")

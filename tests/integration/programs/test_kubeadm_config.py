@@ -16,6 +16,7 @@ from sealab.versions import KUBERNETES, PREVIOUS
 from sealcluster.core.kubeconfigs import COMPLETE_AWK, one_line
 from sealcluster.core.ops import DISCOVERY_FILE
 from sealcluster.core.ports import PKI, CertificatePolicy, NodeIdentity
+from sealcluster.host.scripts import STRICT, load
 from sealcluster.pki.bundle import create_pki
 from sealcluster.pki.inspection import problems, read_certificate
 from sealcluster.pki.keys import KeyAlgorithm
@@ -122,6 +123,21 @@ def test_the_control_plane_gets_each_flag_once(kubeadm, tmp_path):
     assert "--audit-policy-file=/etc/kubernetes/audit-policy.yml" in commands["kube-apiserver"]
     assert "--cluster-signing-duration=87600h0m0s" in commands["kube-controller-manager"]
     assert "--bind-address=127.0.0.1" in commands["kube-scheduler"]
+
+
+def test_the_patch_of_etcds_image_changes_nothing_else(any_kubeadm, tmp_path):
+    """Any other difference would restart etcd at the next change of settings."""
+    program, version = any_kubeadm
+    config = tmp_path / "config.yaml"
+    config.write_text(render_init(ClusterInputs(version, ()), replace(NODE, patches=f"{tmp_path}/patches")))
+    manifests = []
+    for image in ("registry.k8s.io/etcd:3.9.9-0", ""):
+        script = f"{STRICT}R='' S={tmp_path} patches='' etcd_image={image}\n{load('kubeadm')}\ncombine_patches"
+        run("sh", "-c", script).check_returncode()
+        environment = {**os.environ, "KUBEADM_INIT_DRYRUN_DIR": str(tmp_path)}
+        run(program, "init", "phase", "etcd", "local", "--dry-run", "--config", config, env=environment).check_returncode()
+        manifests.append((tmp_path / "etcd.yaml").read_text().splitlines())
+    assert [patched for patched, plain in zip(*manifests, strict=True) if patched != plain] == ["    image: registry.k8s.io/etcd:3.9.9-0"]
 
 
 def csr_path(leaf: LeafSpec) -> str:

@@ -18,6 +18,8 @@ HOSTS = ("m1", "m2", "m3", "w1")
 ETCD = {
     "v1.33.4": ("3.5.21-0",),
     "v1.33.5": ("3.5.26-0",),
+    "v1.33.6": ("3.5.21-0", "3.5.27-0"),
+    "v1.33.7": ("3.5.24-0", "3.5.27-0"),
     "v1.34.1": ("3.6.4-0",),
     "v1.34.9": ("3.6.5-0", "3.5.24-0", "3.5.27-0"),
     "v1.35.9": ("3.6.6-0",),
@@ -107,6 +109,49 @@ def test_a_member_that_has_the_patch_or_keeps_its_version_needs_none(start, more
         assert "etcd-patch" not in sim.work()["m1"]
 
     simulate(at(start, "m1", **more), scenario)
+
+
+def members(sim):
+    return {etcd_version(sim.machine(member.machine)) for member in sim.kube.etcd.members.values()}
+
+
+def test_a_new_cluster_starts_with_the_late_patch_and_keeps_it_until_its_next_minor_version():
+    async def scenario(sim):
+        await sim.settled()
+        patches = started(sim, "patch-etcd")
+        assert members(sim) == {(3, 5, 27)}
+        assert "etcd:3.5.27-0" in sim.machine("m1").images
+        await sim.apply(at("v1.33.7", "m1"))
+        await sim.apply(at("v1.33.7"))
+        assert members(sim) == {(3, 5, 27)}
+        assert "etcd:3.5.27-0" not in sim.machine("w1").images
+        await sim.apply(at("v1.34.1"))
+        assert (members(sim), patches) == ({(3, 6, 4)}, [])
+
+    simulate(at("v1.33.6", "m1"), scenario)
+
+
+@pytest.mark.thorough
+def test_a_cluster_that_began_without_the_late_patch_takes_it_only_for_the_next_minor_version():
+    async def scenario(sim):
+        await sim.settled()
+        patches = started(sim, "patch-etcd")
+        await sim.apply(at("v1.33.6", "m1"))
+        await sim.apply(at("v1.33.6"))
+        assert (members(sim), patches) == ({(3, 5, 21)}, [])
+        await sim.apply(at("v1.34.9"))
+        assert len(patches) == 3
+
+    simulate(at("v1.33.4", "m1"), scenario)
+
+
+@pytest.mark.parametrize("chosen", [{"etcd": {"local": {"imageTag": "3.5.21-0"}}}, {"imageRepository": "mirror.example/k8s"}])
+def test_a_new_cluster_gets_the_image_of_etcd_that_its_spec_chooses(chosen):
+    async def scenario(sim):
+        await sim.settled()
+        assert members(sim) == {(3, 5, 21)}
+
+    simulate(at("v1.33.6", "m1", kubeadm={"cluster": chosen}), scenario)
 
 
 def test_progress_counts_the_steps_of_all_minor_versions():

@@ -197,7 +197,8 @@ async def generate_csrs(run: Execution, op: GenerateCSRs) -> None:
         path = f"{NEW_KEYS}/{op.key_set}/{name}" if op.key_set else _key_path(name)
         if machine.files.read(path) is None:
             server = f"server: https://{config.domain}:{config.port}\n" if name.endswith(".conf") else ""
-            key = certificate_texts.write("PRIVATE KEY", machine=machine.machine_id, name=name, made=run.now)
+            curve = {"curve": "P-256"} if op.ecdsa and name != "apiserver" else {}
+            key = certificate_texts.write("PRIVATE KEY", machine=machine.machine_id, name=name, made=run.now, **curve)
             machine.files.write(path, (server + key).encode(), 0o600)
         request = certificate_texts.write("CERTIFICATE REQUEST", key=_key_id(machine.files.text(path)), node=config.node.name)
         lines.append(f"== {name}\n{request}")

@@ -111,8 +111,9 @@ def manifest_of(kube: ModelKube, name: str, version: str) -> bytes:
     return f"# cluster {kube.etcd.id}\n    image: registry.k8s.io/{name.removesuffix('.yaml')}:{version}\n".encode()
 
 
-def _etcd_manifest(kube: ModelKube, machine: Machine) -> bytes:
-    manifest = manifest_of(kube, "etcd.yaml", _etcd_tag(machine.files.text("/usr/bin/kubeadm").split(), kube.version))
+def _etcd_manifest(kube: ModelKube, machine: Machine, image: str) -> bytes:
+    tag = image.rpartition(":")[2] or _etcd_tag(machine.files.text("/usr/bin/kubeadm").split(), kube.version)
+    manifest = manifest_of(kube, "etcd.yaml", tag)
     return etcd_tuning.with_flags(manifest, stored_etcd_flags(kube))
 
 
@@ -203,7 +204,7 @@ async def init(run: Execution, op: KubeadmInit) -> None:
     write_manifests(run, kube)
     member = kube.etcd.found(config.node.name, f"https://{config.node.address}:2380", machine.name)
     machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
-    machine.files.write(f"{MANIFESTS}/etcd.yaml", _etcd_manifest(kube, machine), 0o600)
+    machine.files.write(f"{MANIFESTS}/etcd.yaml", _etcd_manifest(kube, machine, op.etcd_image), 0o600)
     await run.until(
         CONTROL_PLANE_TIMEOUT,
         "waiting for the control plane",
@@ -264,7 +265,7 @@ async def join(run: Execution, op: KubeadmJoin) -> None:
     kube = await _discover(run, config)
     if config.control_plane:
         api_server_files.fetch(machine, kube)
-        await _join_control_plane(run, config, kube)
+        await _join_control_plane(run, config, kube, op.etcd_image)
         copy_manifests(machine)
         api_server_files.remove_unused(machine)
     else:
@@ -360,7 +361,7 @@ async def _register_later(run: Execution, node: configs.NodeConfig, kube: ModelK
         await asyncio.sleep(5.0)
 
 
-async def _join_control_plane(run: Execution, config: configs.JoinConfig, kube: ModelKube) -> None:
+async def _join_control_plane(run: Execution, config: configs.JoinConfig, kube: ModelKube, etcd_image: str) -> None:
     """Join the control plane. The new etcd member starts as a learner and is then promoted. Members join one at a time."""
     with contextlib.ExitStack() as turn:
         turn.enter_context(run.model.changing_members(kube, run.machine.name))
@@ -368,7 +369,7 @@ async def _join_control_plane(run: Execution, config: configs.JoinConfig, kube: 
         write_manifests(run, kube)
         await register(run, config, kube)
         member = await _add_member(run, config, kube)
-        await _start_member(run, kube, member)
+        await _start_member(run, kube, member, etcd_image)
         if version_numbers(kube.version) >= (1, 33):
             turn.close()
         await run.until(
@@ -390,12 +391,12 @@ async def _add_member(run: Execution, config: configs.JoinConfig, kube: ModelKub
         await run.spend(0.1)
 
 
-async def _start_member(run: Execution, kube: ModelKube, member: Member) -> None:
+async def _start_member(run: Execution, kube: ModelKube, member: Member, image: str) -> None:
     if member.started and run.model.control_planes.member_of(run.machine) != member.id:
         await run.spend(2.0)
         raise Failed(1, "error execution phase etcd-join: the member has lost its data: tocommit is out of range [lastIndex(0)]")
     run.machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
-    run.machine.files.write(f"{MANIFESTS}/etcd.yaml", _etcd_manifest(kube, run.machine), 0o600)
+    run.machine.files.write(f"{MANIFESTS}/etcd.yaml", _etcd_manifest(kube, run.machine, image), 0o600)
     await run.until(
         ETCD_TIMEOUT, "waiting for the new etcd member", lambda: run.model.control_planes.etcd_runs(run.machine, member, run.now)
     )
@@ -442,6 +443,8 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
         raise Failed(1, f"the cluster's configuration is of {kube.version}")
     if op.role == "control-plane":
         tags = {**dict.fromkeys(CONTROL_PLANE_MANIFESTS, op.version), "etcd.yaml": _etcd_tag(kubeadm, op.version)}
+        running = re.findall(r"/etcd:(3\.\S+)", machine.files.text(f"{MANIFESTS}/etcd.yaml"))
+        tags["etcd.yaml"] = max([tags["etcd.yaml"], *running], key=version_numbers)  # a newer etcd stays
         check_etcd_upgrade(run, tags["etcd.yaml"])
         api_server_files.fetch(machine, kube)
         leave(run, etcd=True)

@@ -7,6 +7,7 @@ import hashlib
 import tempfile
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from sealab import containers
@@ -43,7 +44,7 @@ def prepare(ref: str, *, arm64: bool = False, upgrades: bool = True) -> list[Pat
     """Returns the folders for `kubernetes:VERSION`, `FLANNEL`, the name of an add-on or `sealcluster`, and builds missing ones.
 
     With `arm64`, they also have what a worker of that architecture runs. Without `upgrades`, they lack what only an upgrade
-    to that image or an earlier recipe needs.
+    to or from that image, or an earlier recipe needs.
     """
     parts = _parts(ref, arm64=arm64, upgrades=upgrades)
     for part in parts:
@@ -106,6 +107,9 @@ def _parts(ref: str, *, arm64: bool, upgrades: bool = True) -> list[_Part]:
     ]
     if minor(version) < _FIRST_MINOR_WITH_CONTAINERD_2:
         parts.append(_Part("containerd-1.7", others, containerd_17))
-    if upgrades and containers.late_etcd(version):
-        parts.append(_Part(f"late-etcd-{version}", containers.inputs(version), lambda folder: images.write_late_etcd(folder, version)))
+    # A new cluster starts with the patch of etcd that the upgrade to the next minor version needs.
+    for target in (f"v1.{minor(version)}.0", f"v1.{minor(version) + 1}.0") if upgrades else ():
+        builds = [origin("etcd", build) for build in containers.late_etcd(target).values()]
+        if builds:
+            parts.append(_Part(f"late-etcd-{target}", builds, partial(images.write_late_etcd, version=target)))
     return parts

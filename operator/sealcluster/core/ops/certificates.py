@@ -23,6 +23,9 @@ class GenerateCSRs(Op):
     authorities: tuple[File, ...] = field(repr=False)
     key_set: str = ""
     """If set, the requests are for new keys, which wait beside those in use. The same value always gives the same keys."""
+    ecdsa: bool = False
+    """If True, a host with openssl creates P-256 keys, except for the API server's serving certificate. The ClusterConfiguration must
+    then be the last document."""
 
 
 @operation(script="op_install_certificates", repeatable=True, secrets={}, unit="", destroys=None)

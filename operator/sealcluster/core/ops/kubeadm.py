@@ -56,6 +56,8 @@ class KubeadmInit(Op):
     """Directory on the host with the user's patches."""
     kubelet: KubeletPatches = KubeletPatches()
     """If there are any, the configuration must name `paths.KUBEADM_PATCHES` instead of that directory."""
+    etcd_image: str = ""
+    """Container image that etcd gets in place of kubeadm's. It is a patch too, which the host does not keep."""
 
     def inputs(self) -> Inputs:
         name, url = map(word, self.member) if self.snapshot else ("", "")
@@ -67,6 +69,7 @@ class KubeadmInit(Op):
             "peer": url,
             "version": self.version,
             "patches": self.patches,
+            "etcd_image": self.etcd_image,
         }
         return self.kubelet.put_into(Inputs(values)).put("in/config", self.config).put_files(self.files)
 
@@ -96,9 +99,12 @@ class KubeadmJoin(Op):
     """Container images to pull beside the join."""
     cni_config_last: bool = False
     """True if the pod network makes the Node Ready only when pods can start, so that the join need not keep them away."""
+    etcd_image: str = ""
+    """As in `KubeadmInit`."""
 
     def inputs(self) -> Inputs:
         values: dict[str, Value] = dict(zip(("own_address", "api_name", "api_port"), self.own_api, strict=True))
+        values["etcd_image"] = self.etcd_image
         values |= {"role": self.role, "server": self.server, "hardened": self.hardened, "patches": self.patches}
         inputs = Inputs(values | {"network_images": self.network_images, "cni_config_last": self.cni_config_last})
         self.kubelet.put_into(inputs).put("in/config", self.config)

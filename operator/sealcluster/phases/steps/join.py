@@ -13,6 +13,7 @@ from sealcluster.phases.base import Context
 from sealcluster.render.kubeadm.documents import patches_directory, render_discovery, render_join
 from sealcluster.render.kubeadm.inputs import Discovery
 from sealcluster.rules.dns_patch import dns_patch_for_join
+from sealcluster.rules.etcd.versions import image_of_new_member
 from sealcluster.rules.init_control_plane import static_files
 from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs
 from sealcluster.rules.kubelet_settings import kubelet_patches, patched_node_inputs
@@ -56,7 +57,8 @@ async def join(context: Context, view: ClusterView, host: HostView) -> None:
 def _join_operation(view: ClusterView, host: HostView, discovery: Discovery) -> KubeadmJoin:
     """Return the operation that joins the host, with kubeadm's configuration and the files that its role needs."""
     inputs = cluster_inputs(view)
-    config = render_join(inputs, patched_node_inputs(view, host), discovery, control_plane=host.is_control_plane)
+    etcd_image = image_of_new_member(view, host)
+    config = render_join(inputs, patched_node_inputs(view, host, etcd_image), discovery, control_plane=host.is_control_plane)
     kubelet_server = ""
     local_api_address = ""  # if set, /etc/hosts resolves the control plane's name to it before kubelet starts
     if host.is_control_plane:
@@ -78,6 +80,7 @@ def _join_operation(view: ClusterView, host: HostView, discovery: Discovery) -> 
     return KubeadmJoin(
         config=config.encode(),
         role=role,
+        etcd_image=etcd_image,
         files=files,
         discovery=render_discovery(discovery).encode(),
         server=kubelet_server,

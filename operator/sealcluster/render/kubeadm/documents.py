@@ -25,11 +25,20 @@ from sealcluster.render.kubeadm.defaults import cluster_defaults, registration_d
 from sealcluster.render.kubeadm.dialects import ordinary
 from sealcluster.render.kubeadm.enforced import enforce_cluster, enforce_init, enforce_join, reject_conflicts, reject_unsupported
 from sealcluster.render.kubeadm.hardening import harden_cluster, harden_kubelet
-from sealcluster.render.kubeadm.inputs import KEYS_BY_KIND, ClusterInputs, Discovery, FieldError, KubeadmDocuments, NodeInputs
+from sealcluster.render.kubeadm.inputs import (
+    KEYS_BY_KIND,
+    V1BETA4_MINOR,
+    ClusterInputs,
+    Discovery,
+    FieldError,
+    KubeadmDocuments,
+    NodeInputs,
+)
 from sealcluster.render.kubeadm.merge import merge, union
 from sealcluster.render.kubeadm.protection import protect_cluster, shared_protection
 from sealcluster.render.yaml_writer import dump
 
+DEFAULT_REPOSITORY = "registry.k8s.io"
 IMAGE_DOCUMENTS = "etc/kubeadm.yml"
 """Path of the documents in an image. Also the path prefix in errors about them."""
 LARGEST_DOCUMENTS = 64 << 10
@@ -119,6 +128,26 @@ def patches_directory(cluster: ClusterInputs, *, init: bool) -> str:
 def etcd_tag(cluster: ClusterInputs) -> str:
     """Return the tag to which a document pins etcd's image; empty if kubeadm chooses it."""
     return str(merge(_image(cluster)["cluster"], _user(cluster)["cluster"]).get("etcd", {}).get("local", {}).get("imageTag", ""))
+
+
+def has_default_etcd_image(cluster: ClusterInputs) -> bool:
+    """Return True if no document chooses the repository or the tag of etcd's image."""
+    chosen = merge(_image(cluster)["cluster"], _user(cluster)["cluster"])
+    local = chosen.get("etcd", {}).get("local", {})
+    repository = local.get("imageRepository") or chosen.get("imageRepository") or DEFAULT_REPOSITORY
+    return repository == DEFAULT_REPOSITORY and not local.get("imageTag")
+
+
+def allows_ecdsa_keys(cluster: ClusterInputs) -> bool:
+    """Return True if kubeadm can create P-256 keys, no document chooses the type of keys, and etcd's ciphers work with them.
+
+    Those ciphers cannot change in a running cluster. The API server's can, so its serving key is never a P-256 key by default.
+    """
+    chosen = merge(_image(cluster)["cluster"], _user(cluster)["cluster"])
+    chooses_type = "encryptionAlgorithm" in chosen or "PublicKeysECDSA" in (chosen.get("featureGates") or {})
+    etcd = str(chosen.get("etcd", ""))  # a flag or a variable may list the ciphers
+    etcd_needs_rsa = "_RSA_WITH_" in etcd and "_ECDSA_WITH_" not in etcd
+    return cluster.minor >= V1BETA4_MINOR and not chooses_type and not etcd_needs_rsa
 
 
 def certificate_names(cluster: ClusterInputs) -> CertificateNames:

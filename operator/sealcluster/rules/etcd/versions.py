@@ -14,7 +14,7 @@ from sealcluster.core.paths import ETCD_MANIFEST
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
-from sealcluster.render.kubeadm.documents import etcd_tag
+from sealcluster.render.kubeadm.documents import DEFAULT_REPOSITORY, etcd_tag, has_default_etcd_image
 from sealcluster.rules import waits
 from sealcluster.rules.kubeadm_inputs import cluster_inputs
 from sealcluster.rules.kubernetes_versions import next_intermediate
@@ -24,6 +24,8 @@ Version = tuple[int, ...]
 
 LATE_PATCH: dict[Version, Version] = {(3, 5): (3, 5, 26), (3, 6): (3, 6, 11)}
 """By minor version of etcd: the first patch from which the next minor version may follow."""
+LAST_WITH_ETCD: dict[Version, Version] = {(1, 33): (3, 5), (1, 36): (3, 6)}
+"""By minor version of Kubernetes: the minor version of etcd that its next upgrade leaves."""
 
 
 def running_etcd(host: HostView) -> Version:
@@ -42,6 +44,27 @@ def etcd_repository(host: HostView) -> str:
         return ""
     repository, _, _ = host.facts.pod_images.get(ETCD_MANIFEST, "").rpartition(":")
     return repository
+
+
+def image_of_new_member(view: ClusterView, host: HostView) -> str:
+    """Return the container image with which `kubeadm init` or `join` starts etcd on this host; empty for kubeadm's own.
+
+    It is the late patch that the next upgrade needs, which then restarts each control plane only once. It is never older
+    than kubeadm's, because the rootfs image has that one too. A cluster that began without the patch goes on without it.
+    """
+    minor = LAST_WITH_ETCD.get(version_numbers(view.version)[:2])
+    if minor is None or not host.is_control_plane:
+        return ""
+    late_patch = LATE_PATCH[minor]
+    if view.initialized and all(running_etcd(member) < late_patch for member in view.joined_control_plane):
+        return ""
+    rootfs = [image for image in view.images_for(host) if image.type == "rootfs"]
+    tags = [tag for image in rootfs for name, tag in image.registry.tags() if name == "etcd"]
+    newest = max(tags, key=version_numbers, default="")
+    is_late_patch = version_numbers(newest)[:2] == minor and version_numbers(newest) >= late_patch
+    if not is_late_patch or not has_default_etcd_image(cluster_inputs(view)):
+        return ""
+    return f"{DEFAULT_REPOSITORY}/etcd:{newest}"
 
 
 def needed_patch(view: ClusterView, host: HostView) -> str | None:
@@ -127,9 +150,9 @@ def _next_image(view: ClusterView, host: HostView) -> ImageInfo | None:
 
 
 def _etcd_of(image: ImageInfo) -> Version:
-    """Return the version of etcd that the image's kubeadm installs, which is the newest one in the image."""
+    """Return the version of etcd that the image's kubeadm installs at least: the first patch of the image's newest minor version."""
     tags = [tag for name, tag in image.registry.tags() if name.rpartition("/")[2] == "etcd"]
-    return max(map(version_numbers, tags), default=())
+    return max(sorted(map(version_numbers, tags)), key=lambda version: version[:2], default=())
 
 
 def _tag_for(view: ClusterView, host: HostView, needed: Version) -> str | None:

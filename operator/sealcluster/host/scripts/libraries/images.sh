@@ -22,6 +22,10 @@ pull_again() {
 	return 1
 }
 
+pull_missing() {
+	crictl inspecti -q "$1" >/dev/null 2>&1 || pull_again "$1"
+}
+
 # Waits for the running pulls.
 wait_for_batch() {
 	for one in $batch; do

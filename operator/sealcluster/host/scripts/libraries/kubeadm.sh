@@ -130,12 +130,27 @@ put_kubelet_patches() {
 }
 
 has_own_patches() {
-	[ -d "$S/patches/0-dns" ] || [ -d "$S/patches/1-defaults" ] || [ -d "$S/patches/3-host" ]
+	[ -d "$S/patches/0-dns" ] || [ -d "$S/patches/0-etcd" ] || [ -d "$S/patches/1-defaults" ] || [ -d "$S/patches/3-host" ]
+}
+
+# patch_etcd_image <image>: adds a patch that gives etcd this image, unless it is empty. The user's patches come later, so they win.
+patch_etcd_image() {
+	forget_etcd_image
+	[ -n "$1" ] || return 0
+	mkdir -p "$S/patches/0-etcd" &&
+		printf '{"spec":{"containers":[{"name":"etcd","image":"%s"}]}}\n' "$1" >"$S/patches/0-etcd/etcd+strategic.json" ||
+		fail "writing the patch of etcd failed: $(disk_usage "$S")"
+}
+
+# If that patch stayed, no upgrade would change etcd's version.
+forget_etcd_image() {
+	[ ! -d "$S/patches/0-etcd" ] || rm -r "$S/patches/0-etcd" || fail "removing $S/patches/0-etcd failed"
 }
 
 # kubeadm takes only one directory, and applies its subdirectories in alphabetical order. So if the host has patches of ours, the user's are
-# copied between them, and `patches` then names that directory.
+# copied between them, and `patches` then names that directory. Only init and join have an `etcd_image`.
 combine_patches() {
+	patch_etcd_image "${etcd_image-}"
 	has_own_patches || return 0
 	require_patches
 	chmod 700 "$S/patches" && rm -rf "$S/patches/2-user" && { [ -z "$patches" ] || cp -R -L "$R$patches/." "$S/patches/2-user"; } ||

@@ -11,7 +11,7 @@ rebuild_etcd() {
 	wal=$R$(sed -n -e 's/^ *wal-dir: *//p' -e '/^ *- name: wal-dir$/{n;s/^ *value: *//p;}' "$keep/kubeadm-init.yaml" | head -n 1)
 	own_wal
 	ignored=$ignored,DirAvailable-$(printf '%s' "${data#"$R"}" | tr / -)
-	image=$(kubeadm config images list --config "$keep/kubeadm-init.yaml" 2>/dev/null | grep '/etcd:')
+	image=${etcd_image:-$(kubeadm config images list --config "$keep/kubeadm-init.yaml" 2>/dev/null | grep '/etcd:')}
 	[ -n "$image" ] || fail "$doing: kubeadm does not name etcd's image"
 	mkdir -p "$data" && chmod 700 "$data" || fail "$doing: making $data failed: $(disk_usage "$data")"
 	build_data 0 "$S/snapshots/etcdutl"

@@ -54,16 +54,24 @@ stage_from() {
 	unshare --mount sh -c 'mount --bind in/staged "$1" && "$0" init phase control-plane all --config in/staged.yaml &&
 		"$0" init phase etcd local --config in/staged.yaml' "$kubeadm" "$pod_manifests" >/dev/null || return 1
 	[ -z "${2-}" ] || keep_running_quota || return 1
-	# Like kubeadm, never go back to an older etcd. And etcd reads its first members only at its first start, so they are no reason to restart it.
-	running=$(image_in "$pod_manifests/etcd.yaml") && staged=$(image_in in/staged/etcd.yaml) || return 1
-	if [ "$(printf '%s\n' "${running##*:}" "${staged##*:}" | sort -V | tail -n 1)" != "${staged##*:}" ]; then
-		if [ "$(etcd_tuning "$pod_manifests/etcd.yaml")" = "$(etcd_tuning in/staged/etcd.yaml)" ]; then
-			rm in/staged/etcd.yaml
-		else
-			sed -i "s#image: $staged\$#image: $running#" in/staged/etcd.yaml
-		fi
-	elif [ "$(grep -v -e --initial-cluster "$pod_manifests/etcd.yaml")" = "$(grep -v -e --initial-cluster in/staged/etcd.yaml)" ]; then
+	keep_newer_etcd || return 1
+	# etcd reads its first members only at its first start, so they are no reason to restart it.
+	if [ "$(grep -v -e --initial-cluster "$pod_manifests/etcd.yaml")" = "$(grep -v -e --initial-cluster in/staged/etcd.yaml)" ]; then
 		rm in/staged/etcd.yaml
+	fi
+}
+
+# Like kubeadm, never goes back to an older etcd. A later patch version gets the rest of the staged manifest. A later minor version, for which this
+# kubeadm's flags are not meant, gets it only for the sake of other tuning.
+keep_newer_etcd() {
+	running=$(image_in "$pod_manifests/etcd.yaml") && staged=$(image_in in/staged/etcd.yaml) || return 1
+	running_tag=${running##*:} staged_tag=${staged##*:}
+	running_tag=${running_tag#v} staged_tag=${staged_tag#v}
+	[ "$(printf '%s\n' "$running_tag" "$staged_tag" | sort -V | tail -n 1)" != "$staged_tag" ] || return 0
+	if [ "${running_tag%.*}" != "${staged_tag%.*}" ] && [ "$(etcd_tuning "$pod_manifests/etcd.yaml")" = "$(etcd_tuning in/staged/etcd.yaml)" ]; then
+		cp "$pod_manifests/etcd.yaml" in/staged/etcd.yaml
+	else
+		sed -i "s#image: $staged\$#image: $running#" in/staged/etcd.yaml
 	fi
 }
 

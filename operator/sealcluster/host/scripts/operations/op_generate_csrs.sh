@@ -1,6 +1,6 @@
 # Creates keys and certificate signing requests in a separate directory. Installing a certificate later moves its key into place. So files
 # that this host does not need (kubelet.conf on a joining host) never reach /etc/kubernetes.
-# Inputs: root key_set in/config in/files
+# Inputs: root key_set ecdsa in/config in/files
 kubeadm=$R$root/bin/kubeadm
 [ -x "$kubeadm" ] || kubeadm=kubeadm
 requests=$S/requests
@@ -10,8 +10,16 @@ put_all "$R" || fail "writing the CAs: the disk may be full"
 fresh=$S/requests.new
 rm -rf "$fresh"
 mkdir -p "$fresh/pki/etcd" "$requests/pki/etcd" && chmod 700 "$fresh" "$requests" || fail "making $fresh: the disk may be full"
+# Clients outside the cluster, and a later list of ciphers, may need RSA from the API server. kubeadm makes keys of only one type.
+if [ -n "$ecdsa" ] && ! said=$(umask 077 && openssl req -new -newkey rsa:2048 -nodes -subj /CN=kube-apiserver \
+	-keyout in/apiserver.key -out in/apiserver.csr 2>&1); then
+	printf 'all keys are RSA keys, because openssl does not work: %s\n' "$said"
+	ecdsa=''
+fi
+[ -z "$ecdsa" ] || printf 'encryptionAlgorithm: ECDSA-P256\n' >>in/config || fail "writing kubeadm's configuration: the disk may be full"
 "$kubeadm" certs generate-csr --config in/config --cert-dir "$fresh/pki" --kubeconfig-dir "$fresh" >/dev/null ||
 	fail "creating keys and requests: kubeadm certs generate-csr failed"
+[ -z "$ecdsa" ] || mv in/apiserver.key in/apiserver.csr "$fresh/pki/" || fail "keeping the API server's key: the disk may be full"
 
 # request_of <path> <key>: the request for a key that is already in use. Keeps the request made with the key, or creates one with openssl.
 request_of() {

@@ -1,11 +1,13 @@
 # Runs `kubeadm init`, on an empty etcd or on the content of a snapshot.
 # Uses: kubeadm rebuild images api_server_files
-# Inputs: directory hardened snapshot member peer version patches in/config in/files in/patch-defaults in/patch-host
+# Inputs: directory hardened snapshot member peer version patches etcd_image in/config in/files in/patch-defaults in/patch-host
 keep=$R$directory/etc
 mkdir -p "$keep" && chmod 700 "$keep" || fail "initializing: making $keep failed"
 put_all "$R" || fail "initializing: writing the files that the API server mounts failed"
 put_kubelet_patches
 combine_patches
+# kubeadm's preflight pulls only the etcd that it knows.
+[ -z "$etcd_image" ] || pull_missing "$etcd_image" || fail "initializing: pulling $etcd_image failed"
 cp in/config "$keep/kubeadm-init.yaml" && chmod 600 "$keep/kubeadm-init.yaml" || fail "initializing: writing the configuration failed"
 # Older releases of kubeadm start kubelet before they write the first static pod. kubelet watches this directory only if it exists then.
 # Otherwise it finds the pods up to 20 seconds later.
@@ -19,6 +21,7 @@ skip=$(skipping kubeconfig)
 [ -z "$version" ] || (role=addons images='' && pull_images kubeadm) >/dev/null 2>&1 &
 watching_pods kubeadm init --config "$keep/kubeadm-init.yaml" --skip-certificate-key-print --skip-token-print \
 	--ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
+forget_etcd_image
 # With systemd-resolved, init stores this host's resolvConf for all kubelets, and a host without that file could start no pod. On its own, the phase
 # stores only what the configuration says. Each host adds the path when it joins.
 if grep -qs '^resolvConf: /run/systemd/resolve/' "$R/var/lib/kubelet/config.yaml"; then

@@ -73,8 +73,11 @@ kubernetes:
   # kubeadm's own container images are added to these.
   containers:
     haproxy: docker.io/library/haproxy:3.2.26-alpine
-  # etcd leaves a minor version only from a late patch, which no kubeadm of the releases before installs.
+  # etcd leaves a minor version only from a late patch, which no kubeadm of the releases before installs. New clusters
+  # of v1.33 and v1.36 start with it, and others take it on their way to the next release.
   # Only upgrades need it: the image gets the first of these that the source has, and is built without if it has none.
   optionalOfMinor:
-    34: ["registry.k8s.io/etcd:3.5.27-0", "registry.k8s.io/etcd:v3.5.27"]
-    37: ["registry.k8s.io/etcd:3.6.11-0", "registry.k8s.io/etcd:v3.6.11"]
+    33: &late35 ["registry.k8s.io/etcd:3.5.27-0", "registry.k8s.io/etcd:v3.5.27"]
+    34: *late35
+    36: &late36 ["registry.k8s.io/etcd:3.6.11-0", "registry.k8s.io/etcd:v3.6.11"]
+    37: *late36

@@ -24,6 +24,6 @@ rm -rf /run/containerd /run/nri /run/netns/cni-*
 # The folder may be a disk that has other files too.
 rm -rf "$data"/io.containerd.* "$data/tmpmounts" "$data"/.probe-??????
 [ "$data" != /var/lib/containerd ] || printf '%s\n' "$data" >>"$STATE/folders"
-rm -f "$STATE"/config.{written,new}
+rm -f "$STATE"/config.{written,new} "$STATE/cri.started"
 uninstall cri
 log "removed containerd"

@@ -10,6 +10,9 @@ profile=cri-containerd.apparmor.d
 profiles=/sys/kernel/security/apparmor/profiles
 # In /run, because a reboot unloads the profile too.
 stale_profile=/run/sealcluster-stale-apparmor-profile
+# What containerd reads at its start besides its configuration: the proxy's settings, and the CAs that the host trusts.
+start_files=(/etc/environment /etc/profile.d/zz-kubernetes-no-proxy.sh /usr/bin/kubernetes-proxy-env
+  /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/ca-bundle.pem)
 
 # Prints what the cluster reaches without a proxy. kubeadm copies the list into the API server's pod once, so it has to
 # cover hosts that join later: therefore whole networks, and no addresses of hosts.
@@ -102,6 +105,41 @@ reload_profile() {
   log "reloaded the AppArmor profile $profile"
 }
 
+# Prints a digest of what containerd reads only at its start. `config dump` also covers files that are imported from elsewhere.
+start_settings() {
+  local file
+  {
+    /usr/bin/containerd config dump 2>/dev/null
+    systemctl cat containerd.service
+    for file in "${start_files[@]}"; do [ ! -f "$file" ] || printf '%s\n' "$(<"$file")"; done
+  } | sha256sum
+}
+
+# runs_with DIGEST: succeeds if containerd works, is the installed program, and has started with these settings.
+runs_with() {
+  local file started=/run/containerd-proxy/env # the service writes it at each start
+  [ -f "$STATE/cri.started" ] && [ "$(<"$STATE/cri.started")" = "$1" ] || return 1
+  # Somebody else may have restarted it with an edit that is undone by now.
+  for file in "${start_files[@]}" "$config" "${drop_in%/*}"{,/*} "$UNITS"/containerd.service{,.d,.d/*}; do
+    [ ! "$file" -nt "$started" ] || return 1
+  done
+  [ "/proc/$(systemctl show -p MainPID --value containerd.service)/exe" -ef /usr/bin/containerd ] || return 1
+  timeout 10 "$ROOTFS/bin/crictl" --config "$ROOTFS/etc/crictl.yaml" pods --quiet >/dev/null 2>&1
+}
+
+start_containerd() {
+  local settings
+  settings=$(start_settings) || die "reading containerd's settings failed: try 'containerd config dump'"
+  if runs_with "$settings"; then
+    log "containerd is unchanged"
+    return
+  fi
+  rm -f "$STATE/cri.started"
+  systemctl restart containerd.service ||
+    die "containerd does not start: $(journalctl -u containerd.service -n 8 --no-pager -o cat)"
+  printf '%s\n' "$settings" >"$STATE/cri.started"
+}
+
 check_variables
 take_over
 # From here on there is something to clean, even if the check below fails.
@@ -128,7 +166,6 @@ for folder in /opt/containerd{,/bin,/lib}; do make_folder "$folder"; done
 put cri "$ROOTFS/etc/containerd.service" "$UNITS/containerd.service" 0644
 systemctl daemon-reload
 systemctl enable --quiet containerd.service
-systemctl restart containerd.service ||
-  die "containerd does not start: $(journalctl -u containerd.service -n 8 --no-pager -o cat)"
+start_containerd
 reload_profile
 log "containerd runs"
