@@ -194,7 +194,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         certificates=_certificates(raw),
         etcd=parse_etcd(*(texts.get(f"etcd-{part}", "") for part in ("status", "members", "flags", "data"))) if query.etcd else None,
         etcd_divergence=word("etcd-divergence", MAX_LINE),
-        peer_address=word("etcd-peer"),
+        peer_address=word("etcd-peer") if query.etcd else "",
         snapshots=host_records.snapshots(lines("snapshots")),
     )
     return with_test_results(facts, lines, query)

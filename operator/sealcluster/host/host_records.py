@@ -117,7 +117,7 @@ def static_pods(lines: list[str]) -> dict[str, StaticPod]:
 
 
 def pod_images(lines: list[str]) -> dict[str, str]:
-    """Parse grep's lines ``<manifest>:    image: <reference>``. References in quotes are left out: we write none."""
+    """Parse the lines ``<manifest>:    image: <reference>``. References in quotes are left out: we write none."""
     return {found[1]: found[2] for found in map(_IMAGE.fullmatch, lines) if found}
 
 

@@ -227,3 +227,17 @@ async def test_jobs_that_still_run_are_stopped_first(cleanable):
     assert not alive(int(child.read_text()))
     with pytest.raises(TransientError):
         await running
+
+
+async def test_a_socket_of_the_registry_that_cannot_be_stopped_is_a_leftover(cleanable):
+    m1 = cleanable
+    await done(m1, PutFiles((File("/etc/cluster-registry/server.pem", b"key"), File("/etc/systemd/system/registry-pull.socket", b""))))
+    (m1.box.units / "state-registry-pull.socket").write_text("active")
+    working = (m1.box.bin / "systemctl").read_text()
+    refusal = "case $* in disable*pull.socket | stop*pull.socket) echo Connection timed out >&2; exit 1 ;; esac"
+    m1.box.tool("systemctl", working.replace("\n", f"\n{refusal}\n", 1))
+    result = await do(m1, CleanHost(ROOT))
+    assert "stopping registry-pull.socket: Connection timed out" in result.log
+    assert result.log.endswith("these are left: registry-pull.socket;")
+    m1.box.tool("systemctl", working)
+    await done(m1, CleanHost(ROOT))

@@ -123,3 +123,17 @@ async def test_a_new_kubelet_that_keeps_crashing_is_named(m1):
         said,
         f"kubelet keeps crashing (exit code 1): {said}",
     ]
+
+
+@pytest.mark.parametrize(("log", "looks"), [("1.log", 1), ("0.log", 5)], ids=["restarted", "no second log"])
+async def test_containerd_is_asked_after_a_restart_and_otherwise_seldom(m1, log, looks):
+    prepare(m1, count=1, then=f"touch {m1.file('/crashed')}; exec /bin/sleep 600")
+    logs = m1.file("/var/log/pods/kube-system_kube-apiserver-m1_0a1b/kube-apiserver")
+    logs.mkdir(parents=True)
+    (logs / log).touch()
+    m1.box.tool(
+        "sleep",
+        f'#!/bin/sh\nuntil [ -e {m1.file("/crashed")} ] || [ "$1" != 2 ]; do /bin/sleep 0.05; done\necho "$1" >>{m1.file("/slept")}\n/bin/sleep 0.05\n',
+    )
+    assert (await do(m1, INIT)).log.endswith(f"kube-apiserver keeps crashing (exit code 1): {FLAG}")
+    assert m1.file("/slept").read_text().split().count("2") == looks

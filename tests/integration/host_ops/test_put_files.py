@@ -68,12 +68,12 @@ def fills(m1, little, tool):
     m1.box.tool(tool, f'#!/bin/sh\n[ -e {little}/filler ] || cat /dev/zero >{little}/filler 2>/dev/null\nexec {real} "$@"\n')
 
 
-@pytest.mark.parametrize("tool", ["cmp", "cut", "awk"])
+@pytest.mark.parametrize("tool", ["mkdir", "xargs", "awk"])
 async def test_a_disk_that_fills_up_meanwhile_forgets_nothing(m1, little, tool):
     olds = tuple(File(f"/etc/old-{n:02}-{'x' * 60}", b"old") for n in range(50))
     await done(m1, PutFiles(olds))
     fills(m1, little, tool)
-    assert (await do(m1, PutFiles((File("/etc/new", b"new"),)))).rc != 0
+    assert (await do(m1, PutFiles((File("/etc/folder/new", b"new"),)))).rc != 0
     (m1.box.bin / tool).unlink()
     assert len((await m1.port_.facts(FactsQuery())).files) == len(olds)
     (little / "filler").unlink()

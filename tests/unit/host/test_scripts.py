@@ -207,3 +207,8 @@ def test_kubectl_leaves_no_cache_in_roots_home():
     calls = [line for name in NAMES for line in scripts.source(name).splitlines() if "kubectl --" in line]
     assert calls
     assert [call for call in calls if "--cache-dir /dev/null" not in call] == []
+
+
+def test_kubectl_does_not_wait_for_ever():
+    calls = [line for name in NAMES for line in scripts.source(name).splitlines() if "kubectl --" in line]
+    assert [call for call in calls if "--request-timeout" not in call] == []

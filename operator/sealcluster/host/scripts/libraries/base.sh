@@ -1,6 +1,8 @@
 # Functions for every script. Variables: R (root prefix, empty outside tests), N (random word that marks our output lines).
 # S is the directory of our own files on the host.
 S=$R/var/lib/sealcluster
+newline='
+'
 
 # section <title>: starts a section of the output, which ends at the next title.
 section() {
@@ -23,10 +25,28 @@ path_of() {
 	esac
 }
 
+# is_locked <file>: does a process hold its lock?
+is_locked() {
+	[ -e "$1" ] && ! flock -n -s 9 9<"$1"
+}
+
+# await_unlocked <seconds> <file>: fails if a process still holds its lock then.
+await_unlocked() {
+	[ ! -e "$2" ] || flock -w "$1" -s 9 9<"$2"
+}
+
+# print_lines <file>: like `cat`, without a process. The shell reads byte by byte, so this is for files of a few lines.
+print_lines() {
+	while IFS= read -r printed_line || [ -n "${printed_line:-}" ]; do
+		printf '%s\n' "$printed_line" || return 1
+		printed_line=''
+	done <"$1"
+}
+
 # job_lives <directory>: does the job's process run? It holds the lock in its directory. Between the start of its unit and taking that
 # lock, only systemd knows the job.
 job_lives() {
-	if [ -e "$1/lock" ] && ! flock -n "$1/lock" true; then
+	if is_locked "$1/lock"; then
 		return 0
 	fi
 	case $(systemctl is-active "sealcluster-${1##*/}.service" 2>/dev/null) in

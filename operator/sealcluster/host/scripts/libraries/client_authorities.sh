@@ -13,7 +13,7 @@ withdraw_former_authorities() {
 	printf '{"data":{"client-ca-file":"%s","requestheader-client-ca-file":"%s"}}' \
 		"$(in_json "$pki/ca.crt")" "$(in_json "$pki/front-proxy-ca.crt")" >in/patch || fail "writing a patch: the disk may be full"
 	tries=0
-	until kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --cache-dir /dev/null -n kube-system \
+	until kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --cache-dir /dev/null --request-timeout 10s -n kube-system \
 		patch configmap extension-apiserver-authentication --type merge --patch-file in/patch >/dev/null 2>in/error; do
 		tries=$((tries + 1))
 		[ "$tries" -lt 30 ] || fail "writing the ConfigMap extension-apiserver-authentication: $(tail -n 1 in/error)"

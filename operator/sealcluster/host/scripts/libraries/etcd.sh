@@ -6,11 +6,12 @@ identity_key=/registry/namespaces/kube-system
 identity_request='{"key":"L3JlZ2lzdHJ5L25hbWVzcGFjZXMva3ViZS1zeXN0ZW0="}'
 
 # ask_etcd: prints the member's status, then the sections etcd-members and etcd-data. All use one connection.
+# It replaces its process, so call it in a subshell.
 ask_etcd() {
 	pki=$R/etc/kubernetes/pki/etcd
 	[ -r "$pki/server.key" ] && command -v curl >/dev/null 2>&1 || return 1
 	set -- -s -f --noproxy '*' --connect-timeout 2 --max-time 5 --cacert "$pki/ca.crt" --cert "$pki/server.crt" --key "$pki/server.key"
-	curl -q --fail-early "$@" -d '{}' -w "\\n=$N etcd-members\\n" https://127.0.0.1:2379/v3/maintenance/status \
+	exec curl -q --fail-early "$@" -d '{}' -w "\\n=$N etcd-members\\n" https://127.0.0.1:2379/v3/maintenance/status \
 		--next "$@" -d '{"linearizable":true}' -w "\\n=$N etcd-data\\n" https://127.0.0.1:2379/v3/cluster/member/list \
 		--next "$@" -d "$identity_request" https://127.0.0.1:2379/v3/kv/range 2>/dev/null
 }
@@ -20,7 +21,7 @@ ask_etcd() {
 running_container() {
 	if command -v crictl >/dev/null 2>&1; then
 		found=$(crictl ps -q --state Running --name "^$1\$" --label io.kubernetes.pod.namespace=kube-system 2>/dev/null) || return 1
-		printf '%s\n' "$found" | head -n 1
+		printf '%s\n' "${found%%[[:space:]]*}"
 		return
 	fi
 	found=$(ctr -n k8s.io tasks ls 2>/dev/null) || return 1

@@ -24,6 +24,10 @@ done'
 # shellcheck disable=SC2016 # the inner shell expands them
 await_running='while grep -q "^State:.[TtD]" "/proc/$0/status"; do sleep 1; done'
 
+# Prints the output of the command in its arguments, which inherits nothing of the connection or of a job.
+# shellcheck disable=SC2016 # the inner shell expands them
+read_output='printf %s "$(exec "$@" 2>&1 3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&-)"'
+
 # listens <port>: is it among the hexadecimal ports in $listening? With a + after it: do connections wait there?
 listens() {
 	case $listening in
@@ -41,7 +45,7 @@ test_disks() {
 	# After an error, XFS and newer versions of ext4 refuse writes but stay mounted as writable. This opens a file and writes nothing.
 	set -- dd if=/dev/null of="$S/owner" conv=nocreat,notrunc
 	# No signal ends a process that waits for a disk, so only its reader has a time limit.
-	if [ ! -s "$test_records/disk.began" ] && said=$( (LC_ALL=C exec "$@" 2>&1 3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&- &) | timeout 3 cat); then
+	if [ ! -s "$test_records/disk.began" ] && said=$(LC_ALL=C exec timeout 3 sh -c "$read_output" sh "$@" </dev/null); then
 		code=0
 		report_at_once disk "$request_timeout"
 	else
@@ -105,20 +109,30 @@ find_process() {
 	number "$process"
 }
 
-# test_proxies <lines with name and hexadecimal port>. Nobody else connects to kube-proxy, so it is asked.
-test_proxies() {
-	printf '%s\n' "$1" | while read -r name port; do
-		[ "$name" = kube-proxy ] || [ -f "$R/etc/kubernetes/manifests/$name.yaml" ] || continue
-		if ! find_process "$name"; then
-			forget_test "$name"
-		elif ! listens "$port"; then
-			test_running "$name" "$process"
-		elif [ "$name" = kube-proxy ]; then
-			test_quickly_first "$name" "$process_patience" bash -c "$ask_health" "$((0x$port))"
-		else
-			test_accepting "$name" "$port"
-		fi
+# test_each <function> <lines with name and hexadecimal port>
+test_each() {
+	test_function=$1
+	# shellcheck disable=SC2086 # names and ports are words
+	set -- $2
+	while [ $# -ge 2 ]; do
+		"$test_function" "$1" "$2"
+		shift 2
 	done
+}
+
+# test_proxy <name> <hexadecimal port>. Nobody else connects to kube-proxy, so it is asked.
+test_proxy() {
+	name=$1 port=$2
+	[ "$name" = kube-proxy ] || [ -f "$R/etc/kubernetes/manifests/$name.yaml" ] || return 0
+	if ! find_process "$name"; then
+		forget_test "$name"
+	elif ! listens "$port"; then
+		test_running "$name" "$process"
+	elif [ "$name" = kube-proxy ]; then
+		test_quickly_first "$name" "$process_patience" bash -c "$ask_health" "$((0x$port))"
+	else
+		test_accepting "$name" "$port"
+	fi
 }
 
 # test_units <their states> <unit>...
@@ -144,24 +158,21 @@ show_unit_log() {
 	timeout 3 journalctl -q -u "$1" -n 50 --no-pager -o cat | cut -c 1-1000
 }
 
-# test_static_pods <lines with name and hexadecimal port>
-test_static_pods() {
-	printf '%s\n' "$1" | while read -r name port; do
-		[ -f "$R/etc/kubernetes/manifests/$name.yaml" ] || continue
-		# Without a quorum, a starting etcd accepts no client. It does answer its probes, at port 2381.
-		if [ "$name" = etcd ]; then test_accepting etcd 094D; else test_accepting "$name" "$port"; fi
-		! listens "$port" || continue
-		if manifest_is_damaged "$name.yaml"; then
-			section damaged-manifest "$name.yaml"
-		elif [ -z "${runtime_silent:-}" ]; then
-			container=$(timeout 2 crictl ps -a -q --name "^$name\$" --label io.kubernetes.pod.namespace=kube-system) &&
-				[ -n "$container" ] && show_container 2 "${container%%[!0-9a-z]*}" static-pod "$name"
-			code=$? said=''
-			[ "$code" != 124 ] || report_at_once "$name" "$process_patience"
-		fi
-	done
-	section own-elections
-	(cd "$R/etc/kubernetes/manifests" && exec grep -l -E -e '^[^#]*--leader-elect(=[fF0]|-resource-name)' kube-*.yaml)
+# test_static_pod <name> <hexadecimal port>
+test_static_pod() {
+	name=$1 port=$2
+	[ -f "$R/etc/kubernetes/manifests/$name.yaml" ] || return 0
+	# Without a quorum, a starting etcd accepts no client. It does answer its probes, at port 2381.
+	if [ "$name" = etcd ]; then test_accepting etcd 094D; else test_accepting "$name" "$port"; fi
+	! listens "$port" || return 0
+	if manifest_is_damaged "$name.yaml"; then
+		section damaged-manifest "$name.yaml"
+	elif [ -z "${runtime_silent:-}" ]; then
+		container=$(timeout 2 crictl ps -a -q --name "^$name\$" --label io.kubernetes.pod.namespace=kube-system) &&
+			[ -n "$container" ] && show_container 2 "${container%%[!0-9a-z]*}" static-pod "$name"
+		code=$? said=''
+		[ "$code" != 124 ] || report_at_once "$name" "$process_patience"
+	fi
 }
 
 # show_container <seconds> <id> <title>...: its name, restarts, exit code and the runtime's message, then why it ended, else its last lines.

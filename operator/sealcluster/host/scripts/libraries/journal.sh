@@ -31,11 +31,17 @@ journal() {
 	append "$entry"
 }
 
+# append <entry>: ends a torn last line first, and reads the entry back.
 append() {
-	if [ -s "$S/journal" ] && [ -n "$(tail -c 1 "$S/journal")" ]; then
-		printf '\n' >>"$S/journal" || return 1
-	fi
-	printf '%s\n' "$1" >>"$S/journal" && [ "$(tail -n 1 "$S/journal")" = "$1" ] && { [ -z "$flush" ] || sync "$S/journal"; }
+	true >>"$S/journal" || return 1
+	read_back=''
+	# shellcheck disable=SC2094 # `read` goes on where `tail` has stopped, and so gets what was appended
+	{
+		[ -z "$(exec tail -c 1)" ] || printf '\n' >>"$S/journal" || return 1
+		printf '%s\n' "$1" >>"$S/journal" || return 1
+		while IFS= read -r journal_line; do read_back=$journal_line; done
+	} <"$S/journal"
+	[ "$read_back" = "$1" ] && { [ -z "$flush" ] || sync "$S/journal"; }
 }
 
 # Keeps a reserve file, so that the journal and a job's result can be written on a full disk.

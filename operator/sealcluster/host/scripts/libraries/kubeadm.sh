@@ -37,9 +37,7 @@ skipping() {
 # Copies the static pod manifests that kubeadm wrote, so that deleted ones can be restored.
 keep_manifests() {
 	mkdir -p "$S/manifests" && chmod 700 "$S/manifests" || return 1
-	for pod in etcd kube-apiserver kube-controller-manager kube-scheduler; do
-		[ ! -e "$R/etc/kubernetes/manifests/$pod.yaml" ] || cp -p "$R/etc/kubernetes/manifests/$pod.yaml" "$S/manifests/" || return 1
-	done
+	copy_manifests "$S/manifests" || return 1
 	flush_tree "$S/manifests"
 }
 
@@ -201,7 +199,7 @@ follow_admin_kubeconfig() {
 
 # publish_authority: makes in/ca (PEM in base64) the CA that `kubeadm join` finds in the cluster.
 publish_authority() {
-	kubectl="kubectl --kubeconfig $R/etc/kubernetes/admin.conf --cache-dir /dev/null -n kube-public"
+	kubectl="kubectl --kubeconfig $R/etc/kubernetes/admin.conf --cache-dir /dev/null --request-timeout 10s -n kube-public"
 	tries=0
 	until $kubectl get configmap cluster-info --ignore-not-found -o yaml >in/cluster-info 2>in/error; do
 		tries=$((tries + 1))

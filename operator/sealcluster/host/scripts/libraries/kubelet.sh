@@ -3,10 +3,12 @@
 # Lets only root read the kubelet's unit and configuration, and those files in which images keep the registry's password. For clusters with
 # hardened defaults.
 protect_node_files() {
+	set --
 	for file in "$R/etc/systemd/system/kubelet.service" "$R"/etc/systemd/system/kubelet.service.d/*.conf "$R/var/lib/kubelet/config.yaml" \
 		"$R/etc/containerd/config.toml" "$R/etc/image-cri-shim.yaml"; do
-		[ ! -f "$file" ] || chmod 600 "$file"
+		[ ! -f "$file" ] || set -- "$@" "$file"
 	done
+	[ $# -eq 0 ] || chmod 600 "$@"
 }
 
 # kubelet_reason <option of journalctl>...: prints the error with which the kubelet has ended, or else its last error or its last line. An error

@@ -7,9 +7,10 @@ full() {
 # Adds the files in in/files.sums to the list, and removes those in in/remove.
 record_managed() {
 	take_lock || fail "updating the list of managed files: the host's lock is held by another process" 75
-	[ -e "$S/managed" ] || touch "$S/managed" || full
-	{ cut -d ' ' -f 3- in/files.list && cat in/remove; } >in/forget || full
-	{ awk 'FILENAME == ARGV[1] { drop[$0] = 1; next } !(substr($0, 67) in drop)' in/forget "$S/managed" && cat in/files.sums; } >"$S/managed.tmp" || full
+	[ -e "$S/managed" ] || true >"$S/managed" || full
+	awk 'FILENAME == ARGV[1] { sub(/^[^ ]* [^ ]* /, "") }
+		FILENAME == ARGV[1] || FILENAME == ARGV[2] { drop[$0] = 1; next }
+		FILENAME == ARGV[4] || !(substr($0, 67) in drop)' in/files.list in/remove "$S/managed" in/files.sums >"$S/managed.tmp" || full
 	if cmp -s "$S/managed.tmp" "$S/managed"; then
 		rm -f "$S/managed.tmp"
 	else

@@ -1,5 +1,5 @@
 # Probes the pod network with bash's /dev/tcp and /dev/udp: from the host, and then from the network namespaces of its pods. The programs are the
-# host's, so nothing runs in a container. Each probe prints an outcome of core/network_facts.py.
+# host's, so nothing runs in a container. Each probe sets `outcome` to one of core/network_facts.py.
 # Uses: pod_sandboxes
 
 # The network namespace in which probes start; empty for the host's own.
@@ -34,12 +34,12 @@ probe_pod() {
 	route=$(exec ip -4 route get fibmatch "$1" 2>/dev/null)
 	case $route in
 	'' | default*) # outside of the cluster, the address may be somebody else's
-		echo unrouted
+		outcome=unrouted
 		return
 		;;
 	esac
 	if ! tcp_answers "$1" 9 or-refuses; then
-		echo silent
+		outcome=silent
 		return
 	fi
 	value_of dev "$route" && device=$value
@@ -50,26 +50,26 @@ probe_pod() {
 	# Kernels send one "port unreachable" a second, and firewalls may drop them all. So only an answer to a small datagram, after two
 	# large ones without any, shows that size is the cause. 28 bytes are the headers.
 	if udp_refused "$1" $((mtu - 28)) || udp_refused "$1" $((mtu - 28)) || ! udp_refused "$1" 1; then
-		echo answered
+		outcome=answered
 	else
-		echo only-small
+		outcome=only-small
 	fi
 }
 
 # probe_service <address>. Each attempt may lead to another API server, and one of them may be restarting.
 probe_service() {
-	if tcp_answers "$1" 443 || tcp_answers "$1" 443; then echo answered; else echo silent; fi
+	if tcp_answers "$1" 443 || tcp_answers "$1" 443; then outcome=answered; else outcome=silent; fi
 }
 
 # probe_canary <address> <ports>: does any of them answer? Each gets two attempts, like any Service.
 probe_canary() {
 	for port in $2 $2; do
-		tcp_answers "$1" "$port" && echo answered && return
+		tcp_answers "$1" "$port" && outcome=answered && return
 	done
-	echo silent
+	outcome=silent
 }
 
-# ask_dns <address> <bytes of the query as decimal numbers>: prints 1 for an answer with an address, 0 for another one, and nothing without any.
+# ask_dns <address> <bytes of the query as decimal numbers>: sets `resolved` to 1 for an answer with an address, and to 0 for another one. Fails without any.
 ask_dns() {
 	# awk sends the query as one datagram. bash's printf and the Rust coreutils would end one at each byte that is a line feed.
 	send='BEGIN { for (i = 1; i <= split(query, bytes); i++) printf "%c", bytes[i] + 0 }'
@@ -79,19 +79,19 @@ ask_dns() {
 	# The low half of the fourth byte is the error code. The seventh and the eighth count the answers.
 	# shellcheck disable=SC2086 # the bytes are words
 	set -- $header
-	[ $# -ne 8 ] || echo $(($4 % 16 == 0 && $7 + $8 > 0))
+	[ $# -eq 8 ] && resolved=$(($4 % 16 == 0 && $7 + $8 > 0))
 }
 
 # probe_dns <address> <query>
 probe_dns() {
 	outcome=silent
 	for _ in 1 2 3; do
-		case $(ask_dns "$1" "$2") in
+		ask_dns "$1" "$2" || continue
+		case $resolved in
 		1) outcome=answered && break ;;
 		0) outcome=wrong ;;
 		esac
 	done
-	echo "$outcome"
 }
 
 # probe_from_pods <kind> <address> <query>: does anything come back to one of $senders? The host has checked what the answer says.
@@ -100,22 +100,27 @@ probe_from_pods() {
 		case $1 in
 		pod) tcp_answers "$2" 9 or-refuses ;;
 		service) tcp_answers "$2" 443 or-refuses ;;
-		dns) [ -n "$(ask_dns "$2" "$3")" ] ;;
-		esac && echo answered && return
+		dns) ask_dns "$2" "$3" ;;
+		esac && outcome=answered && return
 	done
-	echo silent
+	outcome=silent
 }
 
 # probe_address <kind> <address> <query>. Pods try only what the host reaches, so their silence points to the way through the host.
 probe_address() {
 	case $1 in
-	pod) of_host=$(probe_pod "$2") ;;
-	service) of_host=$(probe_service "$2") ;;
-	dns) of_host=$(probe_dns "$2" "$3") ;;
-	canary) of_host=$(probe_canary "$2" "$3") senders='' ;; # pods get the rules that their host has
+	pod) probe_pod "$2" ;;
+	service) probe_service "$2" ;;
+	dns) probe_dns "$2" "$3" ;;
+	canary)
+		probe_canary "$2" "$3"
+		senders='' # pods get the rules that their host has
+		;;
 	esac
-	printf '%s %s\n' "$2" "$of_host"
-	[ "$of_host" != answered ] || [ -z "$senders" ] || printf 'from-pod %s %s\n' "$2" "$(probe_from_pods "$@")"
+	printf '%s %s\n' "$2" "$outcome"
+	[ "$outcome" = answered ] && [ -n "$senders" ] || return 0
+	probe_from_pods "$@"
+	printf 'from-pod %s %s\n' "$2" "$outcome"
 }
 
 # probe_network: reads the line "avoid <namespace>...", then lines "<pod|service|dns|canary> <address> [query or ports]", and probes these side by side.
@@ -123,11 +128,11 @@ probe_address() {
 probe_network() {
 	read -r _ avoided
 	sandboxes=$(pod_sandboxes)
-	senders=$(printf '%s\n' "$sandboxes" | two_senders "$avoided")
+	choose_senders "$avoided" "$sandboxes"
 	while read -r kind address query; do
 		probe_address "$kind" "$address" "$query" &
 	done
 	if [ -n "$sandboxes" ] && [ "$(cat "$R/proc/sys/net/ipv4/ip_forward")" = 0 ]; then echo 'forwarding off'; fi
-	missing_for_new_pods | while read -r lacking; do printf 'missing %s\n' "$lacking"; done
+	for lacking in $(missing_for_new_pods); do printf 'missing %s\n' "$lacking"; done
 	wait
 }

@@ -18,15 +18,17 @@ disk_usage() {
 }
 
 # put_all <base>: writes the files listed in in/files.list (<mode> <number> <path>) below base; identical files stay untouched.
-# It runs in a subshell to keep its variables local.
-put_all() (
-	[ -s in/files.list ] || exit 0
-	: >in/written && : >in/moves || exit 1
-	write_next_to_targets "$1" && move_into_place && exit 0
-	# Remove all new files after a failure: they may contain secrets, and they may have filled the disk.
-	while read -r new; do rm -f "$new"; done <in/written
-	exit 1
-)
+put_all() {
+	[ -s in/files.list ] || return 0
+	find_sync_command # the subshell, which keeps the variables local, would forget it
+	(
+		: >in/written && : >in/moves || exit 1
+		write_next_to_targets "$1" && move_into_place && exit 0
+		# Remove all new files after a failure: they may contain secrets, and they may have filled the disk.
+		while read -r new; do rm -f "$new"; done <in/written
+		exit 1
+	)
+}
 
 # Writes each file next to its target. Appending to the lists is checked too: on a full disk a missing line would silently skip a file.
 write_next_to_targets() {
@@ -34,14 +36,16 @@ write_next_to_targets() {
 	while read -r mode number path; do
 		target=$1$path
 		if [ -L "$target" ]; then target=$(readlink -f "$target"); fi
-		if cmp -s "in/files/$number" "$target" 2>/dev/null && [ "$(stat -c %04a "$target")" = "$mode" ]; then continue; fi
+		if [ -e "$target" ] && cmp -s "in/files/$number" "$target" 2>/dev/null && [ "$(stat -c %04a "$target")" = "$mode" ]; then continue; fi
 		dir=${target%/*}
 		[ -d "$dir" ] || mkdir -p "$dir" || return 1
 		[ "$dir" = "$cleaned_dir" ] || remove_orphans "$dir"
 		cleaned_dir=$dir
 		new=$dir/.sealcluster.$$.$number
 		printf '%s\n' "$new" >>in/written && printf '%s %s\n' "$number" "$target" >>in/moves || return 1
-		cp "in/files/$number" "$new" && chmod "$mode" "$new" || return 1
+		[ ! -e "$new" ] || rm -f "$new"
+		cp "in/files/$number" "$new" || return 1
+		[ "$mode" = 0600 ] || chmod "$mode" "$new" || return 1 # a new copy has the mode of the input
 	done <in/files.list
 }
 
@@ -78,8 +82,9 @@ unpack_parts() {
 	verify_store || fail "verifying the part store: the disk may be full"
 	for part in $parts; do
 		[ -f "$S/store/$part" ] || fail "unpacking part $part: it is not in the store" 66
-		tar -x -o -p -C "$1" -f "$S/store/$part" && continue
-		if [ "$(digest_of "$S/store/$part")" != "$part" ]; then
+		# With records of 512 KiB instead of 10, tar needs less than half the CPU time.
+		tar -x -o -p -b 1024 -C "$1" -f "$S/store/$part" && continue
+		if ! has_digest "$S/store/$part" "$part"; then
 			rm -f "$S/store/$part" # so that the next attempt sends it again
 			fail "unpacking part $part: it was damaged in the store, so check the disk" 66
 		fi
@@ -100,13 +105,16 @@ unpack_ahead() {
 
 # flush_tree <directory>: flushes its files to disk. Unlike a plain `sync` it does not wait for other data.
 flush_tree() {
+	find_sync_command
 	find "$1" \( -type f -o -type d \) -print0 | sync_listed -0
 }
 
 delete_parts() {
+	set --
 	for part in $parts; do
-		drop_part "$part"
+		is_kept_part "$part" || set -- "$@" "$S/store/$part"
 	done
+	[ $# -eq 0 ] || rm -f "$@"
 }
 
 # in_env <file> <directory>: runs the file with bash in that directory, with the exports of in/env. These may overwrite any variable, so the

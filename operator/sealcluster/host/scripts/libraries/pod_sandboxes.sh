@@ -19,20 +19,29 @@ pod_sandboxes() {
 		space != "" && path != "" { print space, path }'
 }
 
-# two_senders <avoided namespaces>: reads those lines, and prints the network namespaces for two attempts: of two pods, or twice of the only one.
+# choose_senders <avoided namespaces> <those lines>: sets `senders` to the network namespaces for two attempts: of two pods, or twice of the only one.
 # A pod with more interfaces than lo and one other, such as a VPN, may send its packets anywhere.
-two_senders() {
-	first=''
-	while read -r space path; do
-		case " $1 " in *" $space "*) continue ;; esac
-		[ -n "$path" ] && [ "$(nsenter "--net=$path" ip -o link show up 2>/dev/null | wc -l)" = 2 ] || continue
-		[ -z "$first" ] || {
-			printf '%s %s\n' "$first" "$path"
-			return
-		}
+choose_senders() {
+	avoided=$1 senders='' first=''
+	# shellcheck disable=SC2086 # the fields are words
+	set -- $2
+	while [ $# -ge 2 ]; do
+		space=$1 path=$2
+		shift 2
+		case " $avoided " in *" $space "*) continue ;; esac
+		has_two_lines "$(exec nsenter "--net=$path" ip -o link show up 2>/dev/null)" || continue
+		senders="${first:-$path} $path"
+		[ -z "$first" ] || return 0
 		first=$path
 	done
-	[ -z "$first" ] || printf '%s %s\n' "$first" "$first"
+}
+
+has_two_lines() {
+	case $1 in
+	*"$newline"*"$newline"*) return 1 ;;
+	*"$newline"*) return 0 ;;
+	esac
+	return 1
 }
 
 # cni_programs <configuration>: prints the programs that it runs. Other objects than plugins have a "type" too, such as Calico's "policy".
@@ -50,9 +59,28 @@ cni_programs() {
 
 # Sets `settings` to containerd's, and `configuration` to the path of its CNI configuration, the first by name.
 find_cni_configuration() {
-	settings=$(grep -r -h -s -v '^[[:space:]]*#' "$R/etc/containerd" --include '*.toml' | tr -d ' \t\n' | tr "'" '"')
-	networks=$(printf '%s\n' "$settings" | sed -n 's/.*conf_dir="\(\/[^"]*\)".*/\1/p')
-	configuration=$(printf '%s\n' "$R${networks:-/etc/cni/net.d}"/* | grep -E '\.(conf|conflist|json)$' | LC_ALL=C sort | head -n 1)
+	settings=$(grep -r -h -s -v '^[[:space:]]*#' "$R/etc/containerd" --include '*.toml' | awk '{ gsub(/[ \t]/, ""); gsub("\047", "\""); printf "%s", $0 }')
+	case $settings in
+	*'conf_dir="/'*) networks=$(printf '%s\n' "$settings" | sed -n 's/.*conf_dir="\(\/[^"]*\)".*/\1/p') ;;
+	*) networks='' ;;
+	esac
+	for configuration in "$R${networks:-/etc/cni/net.d}"/*; do
+		case $configuration in *.conf | *.conflist | *.json) return 0 ;; esac
+	done
+	configuration=''
+}
+
+# Prints the directories of CNI plugins in $settings.
+plugin_directories() {
+	printf '%s\n' "$settings" | grep -o -E 'bin_dir="[^"]*"|bin_dirs=\[[^]]*' | grep -o '/[^"]*'
+}
+
+# has_plugin <name> <directories>
+has_plugin() {
+	for directory in $2; do
+		[ -x "$R$directory/$1" ] && [ -s "$R$directory/$1" ] && return 0
+	done
+	return 1
 }
 
 # missing_for_new_pods: prints the programs and files that this configuration needs and does not find.
@@ -60,15 +88,11 @@ find_cni_configuration() {
 missing_for_new_pods() {
 	find_cni_configuration
 	[ -r "$configuration" ] || return 0
-	directories=$(printf '%s\n' "$settings" | grep -o -E 'bin_dir="[^"]*"|bin_dirs=\[[^]]*' | grep -o '/[^"]*')
 	programs=$(cni_programs "$configuration")
 	case $settings in *use_internal_loopback=true*) ;; *) programs="$programs loopback" ;; esac
 	for program in $programs; do
 		[ "$program" != flannel ] || [ -s "$R/run/flannel/subnet.env" ] || grep -q subnetFile "$configuration" || echo /run/flannel/subnet.env
 		# Distributions build containerd with other defaults, and not every file in its directory is in use. So any of these counts.
-		for directory in /opt/cni/bin $directories /usr/lib/cni /usr/libexec/cni; do
-			[ -x "$R$directory/$program" ] && [ -s "$R$directory/$program" ] && continue 2
-		done
-		printf '%s\n' "$program"
+		has_plugin "$program" '/opt/cni/bin /usr/lib/cni /usr/libexec/cni' || has_plugin "$program" "$(plugin_directories)" || printf '%s\n' "$program"
 	done
 }

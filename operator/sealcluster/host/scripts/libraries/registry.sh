@@ -2,9 +2,15 @@
 # Only what we put there goes. Blobs stay as long as any repository names them, also those of somebody else.
 records=$S/registry
 
-# place_of <digest>: its directory in the tree.
+# find_place <digest>: sets `place` to its directory in the tree.
+find_place() {
+	place=$tree/docker/registry/v2/blobs/sha256/${1%"${1#??}"}/$1
+}
+
+# place_of <digest>: prints that directory.
 place_of() {
-	printf '%s' "$tree/docker/registry/v2/blobs/sha256/${1%"${1#??}"}/$1"
+	find_place "$1"
+	printf '%s' "$place"
 }
 
 # forget: removes the links whose paths it reads. The blobs that they name are on record first, so that an interrupted removal is completed later.
@@ -28,7 +34,10 @@ forget_parts() {
 
 # has_line <text> <line>
 has_line() {
-	printf '%s\n' "$1" | grep -qxF -e "$2"
+	case $newline$1$newline in
+	*"$newline$2$newline"*) return 0 ;;
+	esac
+	return 1
 }
 
 # lines_without <file>: the lines of the input that are not in the file. No such line is no failure.

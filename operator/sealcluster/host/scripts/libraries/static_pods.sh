@@ -8,16 +8,20 @@ pod_manifests=$R/etc/kubernetes/manifests
 # then end the log, and the function fails even if the command did not: kubeadm does not wait for every pod.
 watching_pods() {
 	crashed=''
-	rm -rf in/pods && mkdir in/pods || return 1
-	for pod in $watched_pods; do
-		[ ! -e "$pod_manifests/$pod.yaml" ] || cp -p "$pod_manifests/$pod.yaml" in/pods/ || return 1
-	done
+	rm -rf in/pods && mkdir in/pods && copy_manifests in/pods || return 1
 	control_plane_containers -a >in/pods/seen
 	[ -e "$R/var/lib/kubelet/config.yaml" ] && new_kubelet='' || new_kubelet=1
 	"$@" &
 	watched=$!
 	(
-		until [ -s in/pods/crashing ]; do sleep 2 && look_at_pods && look_at_kubelet; done
+		looks=0
+		until [ -s in/pods/crashing ]; do
+			sleep 2
+			looks=$((looks + 1))
+			# Every fifth look does not trust the logs, because a container may fail before it has one.
+			if [ $((looks % 5)) = 0 ] || pod_may_have_restarted; then look_at_pods; fi
+			look_at_kubelet
+		done
 		kill_tree "$watched"
 	) >/dev/null 2>&1 &
 	watcher=$!
@@ -37,6 +41,14 @@ watching_pods() {
 	return 1
 }
 
+# copy_manifests <directory>: copies those of the watched pods that the host has.
+copy_manifests() {
+	for pod in $watched_pods; do
+		[ ! -e "$pod_manifests/$pod.yaml" ] || set -- "$pod_manifests/$pod.yaml" "$@"
+	done
+	[ $# -eq 1 ] || cp -p "$@"
+}
+
 # control_plane_containers <option of crictl ps>...
 control_plane_containers() {
 	timeout 10 crictl ps -q --label io.kubernetes.pod.namespace=kube-system "$@" 2>/dev/null
@@ -53,6 +65,18 @@ look_at_pods() {
 		if [ "$(status_field exitCode)" != 0 ] && pod_has_changed "$pod"; then note_failure "$pod" "$ended"; fi
 		printf '%s\n' "$ended" >>in/pods/seen
 	done
+}
+
+# Tells without a process whether containerd is worth asking. The kubelet restarts a container at once after its first failure, and names
+# each log by the number of restarts. It may be set to keep the logs elsewhere.
+pod_may_have_restarted() {
+	[ -d "$R/var/log/pods" ] || return 0
+	for pod in $watched_pods; do
+		for pod_log in "$R/var/log/pods/kube-system_$pod"-*/"$pod"/[1-9]*.log; do
+			[ ! -e "$pod_log" ] || return 0
+		done
+	done
+	return 1
 }
 
 # A worker has none, and each question to containerd starts a large program.
@@ -139,8 +163,9 @@ report_crash() {
 kill_tree() {
 	kill -STOP "$1" 2>/dev/null || return 0
 	# shellcheck disable=SC2013 # the paths are words
-	for child in $(grep -l -s "^PPid:.$1\$" /proc/[0-9]*/status | cut -d / -f 3); do
-		kill_tree "$child"
+	for child in $(grep -l -s "^PPid:.$1\$" /proc/[0-9]*/status); do
+		child=${child%/status}
+		kill_tree "${child#/proc/}"
 	done
 	kill -KILL "$1" 2>/dev/null
 }

@@ -12,7 +12,7 @@ verify_store() {
 			case $file in
 			*.part | *.get) continue ;; # incomplete: verified after their download
 			esac
-			[ "$(digest_of "$file")" = "${file##*/}" ] || rm -f "$file" || exit 1
+			has_digest "$file" "${file##*/}" || rm -f "$file" || exit 1
 		done
 		printf '%s\n' "$boot" >"$S/store/.boot"
 	) 6>"$S/store/.lock"
@@ -29,10 +29,21 @@ store_verified() {
 # takes five times as long.
 digest_of() {
 	hash=$(exec 2>/dev/null && exec openssl dgst -sha256 -r <"$1") || hash=$(sha256sum <"$1") || return 1
-	printf '%s\n' "${hash%% *}"
+	hash=${hash%% *}
+	printf '%s\n' "$hash"
+}
+
+# has_digest <file> <digest>: sets `hash` to the one that it has.
+has_digest() {
+	digest_of "$1" >/dev/null && [ "$hash" = "$2" ]
+}
+
+# is_kept_part <digest>: does it belong to an image that this host keeps?
+is_kept_part() {
+	[ -d "$S/kept" ] && grep -q -s -x -F -e "$1" "$S"/kept/*
 }
 
 # drop_part <digest>: deletes a part from the store, unless it belongs to an image that this host keeps.
 drop_part() {
-	grep -q -s -x -F -e "$1" "$S"/kept/* || rm -f "$S/store/$1"
+	is_kept_part "$1" || rm -f "$S/store/$1"
 }

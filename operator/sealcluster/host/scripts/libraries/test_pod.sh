@@ -14,7 +14,7 @@ cri() {
 # shellcheck disable=SC2016 # the inner shell expands them
 patient_crictl='ask() { input=$1
 	shift
-	until said=$(echo "$input" | crictl -r "$0" -i "$0" "$@" 2>&1); do
+	until said=$([ -n "$input" ] || exec crictl -r "$0" -i "$0" "$@" 2>&1; echo "$input" | crictl -r "$0" -i "$0" "$@" 2>&1); do
 		case $said in
 		*"server preface"*"use of closed network connection"*) sleep 1 ;;
 		*) printf "%s\n" "$said"; exit 1 ;;

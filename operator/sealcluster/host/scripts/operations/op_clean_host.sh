@@ -34,7 +34,10 @@ cut -c 67- "$S/managed" 2>/dev/null | grep '^/etc/containerd/certs\.d/' | while 
 done
 
 # The scripts of an earlier image, to which the host has gone back, do not know the read-only registry.
-[ ! -e "$R/etc/cluster-registry/server.pem" ] || systemctl disable --now registry-pull.socket registry-pull.service >/dev/null 2>&1
+for unit in registry-pull.socket registry-pull.service; do
+	[ -e "$R/etc/cluster-registry/server.pem" ] && unit_exists "$unit" || continue
+	output=$(systemctl disable --now "$unit" 2>&1) || printf 'stopping %s: %s\n' "$unit" "$output"
+done
 
 save_foreign_files
 spare_shared_data
@@ -175,6 +178,10 @@ for process in kubelet kube-apiserver kube-controller-manager kube-scheduler kub
 	done
 done
 if [ -e "$R/etc/systemd/system/kubelet.service" ]; then report_leftover kubelet.service; fi
+# Its unit file may be gone by now. Only a socket that is stopped frees the port.
+if [ -e "$R/etc/cluster-registry/server.pem" ] && [ "$(systemctl is-active registry-pull.socket 2>/dev/null)" = active ]; then
+	systemctl stop registry-pull.socket || report_leftover registry-pull.socket
+fi
 remove_timer || report_leftover "$timer.timer"
 if [ -e "$restore" ]; then report_leftover "${restore#"$R"}"; fi
 [ -z "$leftovers" ] || fail "cleaning the host: these are left: $(printf '%s' "$leftovers" | cut -c 1-1000)"

@@ -4,19 +4,39 @@
 tree=$R$root
 blobs_dir=$tree/docker/registry/v2/blobs/sha256
 
-# place_temporary <directory> <digest>: places the blob from this directory under a temporary name. The registry trusts a file named `data` without checking it, also after a power loss.
+# at_places <digests> <suffix> <command>...: runs the command once for the directories of all these blobs, each with the suffix.
+at_places() {
+	digests=$1 suffix=$2
+	shift 2
+	for blob in $digests; do
+		find_place "$blob"
+		printf '%s\n' "$place$suffix"
+	done | xargs -r -d '\n' "$@"
+}
+
+# place_temporary <directory> <digests>: places those blobs that the tree lacks under a temporary name. The registry trusts a file named `data` without
+# checking it, also after a power loss.
 place_temporary() {
-	dir=$(place_of "$2")
-	[ -f "$dir/data" ] && return 0
-	[ -f "$1/$2" ] || fail "placing blob $2: it is neither in the store nor in the tree" 66
-	mkdir -p "$dir" || fail "placing blob $2: making $dir failed"
-	# A file left by an interrupted attempt may be a hard link to the file in the store.
-	[ ! -e "$dir/data.new" ] || rm -f "$dir/data.new"
-	ln "$1/$2" "$dir/data.new" 2>/dev/null || cp "$1/$2" "$dir/data.new" && chmod 644 "$dir/data.new" || {
-		rm -f "$dir/data.new"
-		fail "placing blob $2: copying failed"
-	}
-	placed="$placed $2"
+	lacking=''
+	for blob in $2; do
+		find_place "$blob"
+		[ ! -f "$place/data" ] || continue
+		[ -f "$1/$blob" ] || fail "placing blob $blob: it is neither in the store nor in the tree" 66
+		lacking="$lacking $blob"
+	done
+	[ -n "$lacking" ] || return 0
+	at_places "$lacking" '' mkdir -p || fail "placing blobs: making their directories in $blobs_dir failed"
+	for blob in $lacking; do
+		find_place "$blob"
+		# A file left by an interrupted attempt may be a hard link to the file in the store.
+		[ ! -e "$place/data.new" ] || rm -f "$place/data.new"
+		ln "$1/$blob" "$place/data.new" 2>/dev/null || cp "$1/$blob" "$place/data.new" || {
+			rm -f "$place/data.new"
+			fail "placing blob $blob: copying failed"
+		}
+	done
+	at_places "$lacking" /data.new chmod 644 || fail "placing blobs: chmod failed"
+	placed=$placed$lacking
 }
 
 flush_disk() {
@@ -26,16 +46,12 @@ flush_disk() {
 verify_store || fail "verifying the part store: the disk may be full"
 mkdir -p "$blobs_dir" || fail "making $blobs_dir: the disk may be full"
 placed=''
-for blob in $blobs $parts; do
-	place_temporary "$S/store" "$blob"
-done
-for blob in $indexes; do
-	place_temporary in/indexes "$blob"
-done
+place_temporary "$S/store" "$blobs $parts"
+place_temporary in/indexes "$indexes"
 [ -z "$placed" ] || flush_disk
 for blob in $placed; do
-	dir=$(place_of "$blob")
-	[ -f "$dir/data" ] || mv "$dir/data.new" "$dir/data" || fail "placing blob $blob: mv failed"
+	find_place "$blob"
+	[ -f "$place/data" ] || mv "$place/data.new" "$place/data" || fail "placing blob $blob: mv failed"
 done
 record_deliveries || fail "recording what the registry gets: the disk may be full: $(disk_usage "$S")"
 record_moved_tags || fail "recording the tags that name other images: the disk may be full: $(disk_usage "$S")"

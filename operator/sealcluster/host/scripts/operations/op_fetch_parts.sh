@@ -5,18 +5,24 @@ verify_store || fail "verifying the part store: the disk may be full"
 # A download from other hosts that was ended leaves them, and this host would offer pieces that it no longer has. Beside a copy, one may still run.
 [ -n "$copying" ] || rm -rf "$S/store/.pieces"
 
-# fetch <digest> <place>. Ignores root's ~/.curlrc and proxies: they would receive the password.
+# download <url> <file>. Ignores root's ~/.curlrc and proxies: they would receive the password.
+# curl writes a file in small pieces, which costs the kernel twice as much as large ones. Only its standard output can get a larger buffer, but
+# curl cannot rewind that for another attempt.
+download() {
+	stdbuf -o256K curl -q --noproxy '*' -K in/curlrc --retry 0 "$1" 2>/dev/null >"$2" || curl -q --noproxy '*' -K in/curlrc -o "$2" "$1"
+}
+
+# fetch <digest> <place>
 fetch() {
 	part=$S/store/$1.get
 	url="$origin/v2/$2/sha256:$1"
 	if [ -s in/ca ] || command -v curl >/dev/null 2>&1; then
-		curl -q --noproxy '*' -K in/curlrc -o "$part" "$url" || return 1
+		download "$url" "$part" || return 1
 	else
 		bash in/fetch_tcp "$server" "/v2/$2/sha256:$1" "$part" || return 1
 	fi
-	sum=$(digest_of "$part")
-	if [ "$sum" != "$1" ]; then
-		printf '%s: the received data have sha256 %s\n' "$url" "$sum" >&2
+	if ! has_digest "$part" "$1"; then
+		printf '%s: the received data have sha256 %s\n' "$url" "$hash" >&2
 		return 1
 	fi
 	mv "$part" "$S/store/$1" && printf 'fetched %s\n' "$1"

@@ -26,7 +26,12 @@ request_of() {
 	if [ -s "$requests/$1.csr" ] && sha256sum "$2" | cut -c 1-64 | cmp -s - "$requests/$1.sum"; then return 0; fi
 	command -v openssl >/dev/null 2>&1 || fail "requesting a certificate for $1: there is no request for its key, and openssl is missing; install openssl or remove $2" 69
 	openssl req -new -key "$2" -subj "/CN=${1##*/}" -out "$requests/$1.csr" || fail "requesting a certificate for $1: openssl failed"
-	sha256sum "$2" | cut -c 1-64 >"$requests/$1.sum" || full
+	print_digest <"$2" >"$requests/$1.sum" || full
+}
+
+# print_digest: prints the digest of the key on standard input.
+print_digest() {
+	key_digest=$(exec sha256sum) && printf '%s\n' "${key_digest%% *}"
 }
 
 # add_to_set <path>
@@ -75,20 +80,19 @@ while read -r path; do
 	elif [ -s "$used" ]; then
 		request_of "$path" "$used"
 	elif ! [ -s "$requests/$path.csr" ] || ! { [ -s "$requests/$path.key" ] || [ -s "$requests/$path" ]; }; then
-		mv "$fresh/$path.csr" "$requests/$path.csr" || full
-		rm -f "$requests/$path.sum"
+		[ ! -e "$requests/$path.sum" ] || rm -f "$requests/$path.sum"
 		case $path in
 		*.conf)
-			mv "$fresh/$path" "$requests/$path" || full
-			awk '$1 == "client-key-data:" { print $2 }' "$requests/$path" | base64 -d | sha256sum | cut -c 1-64 >"$requests/$path.sum" || full
+			mv "$fresh/$path.csr" "$fresh/$path" "${request%/*}/" || full
+			awk '$1 == "client-key-data:" { print $2 }' "$requests/$path" | base64 -d | print_digest >"$requests/$path.sum" || full
 			;;
 		*)
-			mv "$fresh/$path.key" "$requests/$path.key" || full
-			sha256sum "$requests/$path.key" | cut -c 1-64 >"$requests/$path.sum" || full
+			mv "$fresh/$path.csr" "$fresh/$path.key" "${request%/*}/" || full
+			print_digest <"$requests/$path.key" >"$requests/$path.sum" || full
 			;;
 		esac
 	fi
-	printf '== %s\n' "$name" && cat "$request" || full
+	printf '== %s\n' "$name" && print_lines "$request" || full
 done <in/names >out
 rm -rf "$fresh" in/key
 flush_tree "$requests" || full

@@ -59,7 +59,7 @@ while read -r number name; do
 		fi
 		[ -s "$base" ] || fail "completing $name: the host has neither this file nor a request for it" 66
 		new=$etc/.$name.new
-		rm -f "$new"
+		[ ! -e "$new" ] || rm -f "$new"
 		# The file contains a private key, so it must never be readable by others.
 		(
 			umask 077

@@ -35,10 +35,14 @@ each_entry "$dest" >in/old && each_entry "$new" >in/new || fail "listing the ent
 while read -r entry; do
 	grep -q -x -F -e "$entry" in/new || mv "$dest/$entry" "$trash/$entry" || fail "removing $dest/$entry: mv failed"
 done <in/old
+set --
 while read -r entry; do
 	if [ -e "$dest/$entry" ] || [ -L "$dest/$entry" ]; then
 		mv "$dest/$entry" "$trash/$entry" || fail "replacing $dest/$entry: mv failed"
+		mv "$new/$entry" "$dest/$entry" || fail "installing $dest/$entry: mv failed"
+	else
+		set -- "$@" "$new/$entry"
 	fi
-	mv "$new/$entry" "$dest/$entry" || fail "installing $dest/$entry: mv failed"
 done <in/new
+[ $# -eq 0 ] || mv "$@" "$dest/" || fail "installing the new entries of $dest: mv failed"
 rm -rf "$new" "$trash"

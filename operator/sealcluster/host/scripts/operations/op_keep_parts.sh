@@ -27,7 +27,7 @@ done
 for list in "$lists"/*; do
 	[ -f "$list" ] || continue
 	while read -r part; do
-		[ ! -f "$S/store/$part" ] || sync "$S/store/$part" || fail "flushing part $part: the disk may be full"
+		[ ! -f "$S/store/$part" ] || printf '%s\n' "$S/store/$part"
 	done <"$list"
-done
+done | sync_listed -d '\n' || fail "flushing the kept parts: the disk may be full"
 sync "$lists" "$S/store"

@@ -4,7 +4,7 @@
 doing="bringing kubeadm's configuration up to date"
 
 system() {
-	kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --cache-dir /dev/null -n kube-system "$@"
+	kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --cache-dir /dev/null --request-timeout 20s -n kube-system "$@"
 }
 
 # kubeadm_phase <word>...: runs this phase of `kubeadm init`.

@@ -58,6 +58,11 @@ go_back() {
 	restart_kubelet
 }
 
+store_managed() {
+	cmp -s in/managed "$S/managed" && return
+	cp in/managed "$S/managed.tmp" && replace_with_tmp "$S/managed"
+}
+
 pods_restarted=''
 if [ -n "$foreign" ]; then
 	said=$(purge_packages --dry-run 2>&1) || fail "converting the host: its packages cannot be removed: $said"
@@ -83,8 +88,8 @@ reserve_ports
 # What an image's script changes is not drift: record the digests again, also after a failure. Files that the script removed are forgotten.
 if [ -s "$S/managed" ]; then
 	take_lock || fail "updating the list of managed files: the host's lock is held by another process" 75
-	cut -c 67- "$S/managed" | (cd "${R:-/}" && cut -c 2- | tr '\n' '\000' | xargs -0 -r sha256sum 2>/dev/null) | sed 's#^.\{66\}#&/#' >in/managed &&
-		cp in/managed "$S/managed.tmp" && replace_with_tmp "$S/managed" || {
+	cut -c 68- "$S/managed" | (cd "${R:-/}" && exec xargs -d '\n' -r sha256sum 2>/dev/null) | sed 's#^.\{66\}#&/#' >in/managed &&
+		store_managed || {
 		rm -f "$S/managed.tmp"
 		fail "updating the list of managed files: the disk may be full: $(disk_usage "$S")"
 	}

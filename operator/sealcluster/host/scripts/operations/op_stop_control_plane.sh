@@ -48,8 +48,8 @@ while :; do
 	# A kubelet that has not reached the API since it started ignores removed manifests. It would start the old pods again, and never new ones.
 	if [ "$waited" = 60 ]; then systemctl try-restart kubelet.service; fi
 	# A kubelet that does not run does not end them.
-	if [ "$waited" -ge 60 ] && command -v crictl >/dev/null 2>&1; then running | xargs crictl stop >/dev/null 2>&1; fi
-	[ "$waited" -lt 120 ] || fail "$doing: its containers still run: $(running | tr '\n' ' ')"
+	if [ "$waited" -ge 60 ] && command -v crictl >/dev/null 2>&1; then printf '%s\n' "$left" | xargs crictl stop >/dev/null 2>&1; fi
+	[ "$waited" -lt 120 ] || fail "$doing: its containers still run: $(printf '%s' "$left" | tr '\n' ' ')"
 	sleep 1
 	waited=$((waited + 1))
 done

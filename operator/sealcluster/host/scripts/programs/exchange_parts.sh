@@ -59,7 +59,7 @@ take() {
 	local began=$SECONDS length=$((size[$part] - number * piece_size)) file=$work/$BASHPID
 	[ "$length" -le "$piece_size" ] || length=$piece_size
 	printf 'get %s %s\n' "$part" "$number" >&3 && timeout 30 head -c "$length" <&3 >"$file"
-	if [ "$(digest_of "$file")" != "${digests[first[$part] + number]}" ]; then
+	if ! has_digest "$file" "${digests[first[$part] + number]}"; then
 		rm -f "$work/$part.$number"
 		[ "$(stat -c %s "$file")" -eq "$length" ] || return 1
 		echo "$1 sent a wrong piece of part $part and is not asked again"
@@ -101,7 +101,7 @@ collect() {
 		[ -f "$store/$part" ] && continue
 		marks=("$store/.pieces/$part"/*)
 		if [ "${#marks[@]}" -eq "${count[$part]}" ] && [ -e "${marks[0]}" ]; then
-			[ "$(digest_of "$store/$part.get")" = "$part" ] && mv "$store/$part.get" "$store/$part" && echo "fetched $part" && continue
+			has_digest "$store/$part.get" "$part" && mv "$store/$part.get" "$store/$part" && echo "fetched $part" && continue
 			rm -f "$store/.pieces/$part"/*
 		fi
 		left=1

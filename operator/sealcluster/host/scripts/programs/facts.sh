@@ -1,7 +1,7 @@
 # Gathers facts about the host; changes only the records of its tests. FILES are relative to /, and each WANT_ is 1 or empty.
 # Uses: base etcd shutdown firewall_state network_probe
 # Inputs: R N UNITS FILES DIRECTORIES PROBE NETWORK PORTS TOOLS MODULES WRITABLE WANT_ADDRESS WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
-# Uses: health mounts
+# Uses: health mounts node_files
 # Inputs: STATIC_PODS PROXIES REGISTRY WANT_POD POD_WAIT
 # Uses: image_content containerd_config
 # Inputs: IMAGE_ROOT IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
@@ -9,8 +9,6 @@
 # Inputs: WANT_NEXT_BOOT
 section date
 date +%s.%N
-newline='
-'
 
 # show <title> <file of one line>. Hosts are observed after every action, so this script starts as few processes as it can.
 # For the same reason, the last command of a subshell has `exec`.
@@ -56,7 +54,9 @@ listening=$(exec awk '$4 == "0A" { n = split($2, a, ":"); print a[n] ($5 ~ /:0*[
 printf '%s\n' "$listening"
 section resolv
 # With systemd-resolved, the first file only names a local stub. kubelet gives pods the second one.
-cat "$R/etc/resolv.conf" "$R/run/systemd/resolve/resolv.conf" 2>/dev/null
+for f in "$R/etc/resolv.conf" "$R/run/systemd/resolve/resolv.conf"; do
+	[ ! -f "$f" ] || print_lines "$f"
+done 2>/dev/null
 # Only our block of /etc/hosts: the file may have any size. A block without an end marker is invalid, and its size is limited too.
 section hosts
 # The second pass looks for a line that gives one of our names another address. Releases that tolerated such lines have saved a script that
@@ -83,15 +83,13 @@ section manifests
 for f in "$R"/etc/kubernetes/manifests/*; do
 	[ -f "$f" ] && printf '%s\n' "${f##*/}"
 done
-section pod-images
-[ -d "$R/etc/kubernetes/manifests" ] && (cd "$R/etc/kubernetes/manifests" && exec grep -H -m 1 '^ *image: ' ./*.yaml) 2>/dev/null
+describe_manifests 2>/dev/null
 
 section static-pods
 [ -d "$S/manifests" ] &&
 	(cd "${R:-/}" && exec sha256sum etc/kubernetes/manifests/*.yaml var/lib/sealcluster/manifests/*.yaml var/lib/sealcluster/manifests/healthy/*.yaml) 2>/dev/null
 
-section kubelet-server
-[ -e "$R/etc/kubernetes/kubelet.conf" ] && sed -n 's/^ *server: //p' "$R/etc/kubernetes/kubelet.conf" 2>/dev/null
+describe_kubelet 2>/dev/null
 
 # Only adopted hosts have no managed files. Nothing moves their clients to another API server.
 if [ -e "$R/etc/kubernetes/kubelet.conf" ] && [ ! -e "$S/managed" ]; then
@@ -102,11 +100,6 @@ if [ -e "$R/etc/kubernetes/kubelet.conf" ] && [ ! -e "$S/managed" ]; then
 			[ -n "$R" ] || timeout 3 getent ahostsv4 "$name" | cut -d ' ' -f 1
 	done 2>/dev/null
 fi
-
-# The file also has the private key, which must not leave the host.
-section kubelet-certificate
-pem=$R/var/lib/kubelet/pki/kubelet-client-current.pem
-[ -e "$pem" ] && sed -n '/^-----BEGIN CERTIFICATE-----/,/^-----END /{p;/^-----END /q;}' "$pem" 2>/dev/null
 
 section previous-versions
 for f in "$S"/manifests/v*/etcd.yaml; do
@@ -126,14 +119,6 @@ show kubelet-patch "$S/patches/3-host/kubeletconfiguration+merge.json"
 command -v curl >/dev/null 2>&1 || section no-curl
 [ -e "$S/protects-hosts" ] && section protects-hosts
 [ -d "$S/patches/0-dns" ] && section dns-patch
-section kubelet-capacity
-# Until the kubelet has started with new settings, the former ones count.
-for f in "$S/kubelet-former/config.yaml" "$R/var/lib/kubelet/config.yaml"; do
-	[ -e "$f" ] || continue
-	awk '/^[^ -]/ { wanted = /^(kind|maxPods|podsPerCore|evictionHard|(kube|system)Reserved|reserved(Memory|SystemCPUs)):/ ||
-		/^(cpu|memory|topology)Manager(Policy|PolicyOptions|Scope):/ } wanted' "$f" 2>/dev/null
-	break
-done
 section journal
 entries=''
 [ ! -r "$S/journal" ] || entries=$(latest_entries)
@@ -145,7 +130,7 @@ for d in "$S"/jobs/*/; do
 	read -r line <"$d/id" || continue
 	if read -r result <"$d/rc"; then
 		printf 'ended %s %s\n' "$line" "$result"
-	elif { ! [ -e "$d/began" ] && ! flock -n "$S/lock" true; } || job_lives "$d"; then # whoever starts a job holds the host's lock
+	elif { ! [ -e "$d/began" ] && is_locked "$S/lock"; } || job_lives "$d"; then # whoever starts a job holds the host's lock
 		printf 'running %s\n' "$line"
 		running="$running $line"
 	elif read -r result <"$d/rc"; then # it has ended meanwhile
@@ -213,9 +198,9 @@ if [ -n "$is_node" ]; then
 	test_units "$states" "$@"
 	test_runtime
 	test_kubelet
-	[ -z "$PROXIES" ] || test_proxies "$PROXIES"
+	test_each test_proxy "$PROXIES"
 	[ -z "$WANT_POD" ] || [ -n "${runtime_silent:-}" ] || test_pod
-	[ -z "$STATIC_PODS" ] || test_static_pods "$STATIC_PODS"
+	test_each test_static_pod "$STATIC_PODS"
 fi 2>/dev/null
 [ -z "$REGISTRY" ] || has_images "$R$REGISTRY/docker/registry/v2" || section registry-empty
 [ -z "$REGISTRY" ] || describe_mounts "$REGISTRY"
@@ -232,28 +217,51 @@ if [ -n "$DIRECTORIES" ]; then
 	done
 fi
 
+# for_each_probe <function>: calls it with the address, the port, and the static pod that must be there, if the probe names one.
+for_each_probe() {
+	probes=$PROBE$newline
+	while [ -n "$probes" ]; do
+		# shellcheck disable=SC2086 # the fields of a line are words
+		set -- "$1" ${probes%%"$newline"*} ''
+		probes=${probes#*"$newline"}
+		if [ -z "$4" ] || [ -e "$R/etc/kubernetes/manifests/$4" ]; then "$@"; fi
+	done
+}
+
+# Connects to all its arguments side by side. bash names the one that was refused in its error.
+# shellcheck disable=SC2016 # bash expands them, not this shell
+connect_to_all='for target; do { exec 3<>"$target" && echo "$target: open"; } & done
+trap "kill \$(jobs -p) 2>/dev/null" TERM
+wait'
+
+add_target() {
+	targets="$targets /dev/tcp/$1/$2"
+}
+
+show_reply() {
+	case $replies in
+	*"/dev/tcp/$1/$2: open"*) printf '%s %s\n' "$1" "$2" ;;
+	*"/dev/tcp/$1/$2: Connection refused"*) printf '%s %s refused\n' "$1" "$2" ;;
+	esac
+}
+
+# Shows the newest container of a load balancer that does not answer, and its last lines.
+show_silent_balancer() {
+	[ -n "$3" ] || return 0
+	case $replies in *"/dev/tcp/$1/$2: open"*) return 0 ;; esac
+	pod=$(exec timeout 3 crictl pods -q --state ready --label "component=${3%.yaml}")
+	[ -n "$pod" ] && container=$(exec timeout 3 crictl ps -a -q --pod "${pod%%"$newline"*}") && [ -n "$container" ] || return 0
+	show_container 3 "${container%%"$newline"*}" balancer-container
+}
+
 if [ -n "$PROBE" ]; then
 	section answers
-	# shellcheck disable=SC2016 # bash expands them, not this shell
-	replies=$(printf '%s\n' "$PROBE" | { # <address> <port> [static pod that must be there]
-		while read -r address port manifest; do
-			[ -z "$manifest" ] || [ -e "$R/etc/kubernetes/manifests/$manifest" ] || continue
-			case $(exec timeout 2 bash -c 'exec 3<>"/dev/tcp/$0/$1" && echo open' "$address" "$port" 2>&1) in
-			open) printf '%s %s\n' "$address" "$port" ;;
-			*'Connection refused'*) printf '%s %s refused\n' "$address" "$port" ;;
-			esac &
-		done
-		wait
-	})
-	printf '%s\n' "$replies"
-	# The newest container of a load balancer that does not answer, and its last lines.
-	printf '%s\n' "$PROBE" | while read -r address port manifest; do
-		[ -n "$manifest" ] && [ -e "$R/etc/kubernetes/manifests/$manifest" ] || continue
-		case $newline$replies$newline in *"$newline$address $port$newline"*) continue ;; esac
-		pod=$(timeout 3 crictl pods -q --state ready --label "component=${manifest%.yaml}" | head -n 1)
-		[ -n "$pod" ] && container=$(timeout 3 crictl ps -a -q --pod "$pod" | head -n 1) && [ -n "$container" ] || continue
-		show_container 3 "$container" balancer-container
-	done 2>/dev/null
+	targets='' replies=''
+	for_each_probe add_target
+	# shellcheck disable=SC2086 # the targets are words
+	[ -z "$targets" ] || replies=$(exec timeout 2 bash -c "$connect_to_all" bash $targets 2>&1)
+	for_each_probe show_reply
+	for_each_probe show_silent_balancer 2>/dev/null
 fi
 
 if [ -n "$NETWORK" ]; then
@@ -320,13 +328,7 @@ if [ -n "$WANT_CERTS" ]; then
 fi
 
 if [ -n "$WANT_ETCD" ]; then
-	section etcd-flags
-	[ -e "$R/etc/kubernetes/manifests/etcd.yaml" ] && grep -e '^[^#]*--quota-backend-bytes=' "$R/etc/kubernetes/manifests/etcd.yaml" 2>/dev/null
 	show etcd-divergence "$S/etcd-divergence"
-	section etcd-peer
-	for f in "$R/etc/kubernetes/manifests/etcd.yaml" "$S/restore/etcd.yaml"; do
-		[ -e "$f" ] && sed -n 's#^ *- --initial-advertise-peer-urls=https://\([0-9.]*\):2380$#\1#p' "$f" && break
-	done
 	answers=$(ask_etcd)
 	case "$? $answers" in
 	*' {'*)
@@ -415,11 +417,15 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 	section name-sources
 	sed -n 's/#.*//; s/^ *hosts: *//p' "$R/etc/nsswitch.conf" 2>/dev/null
 	section noexec
-	for directory in /var/lib/sealos /var/lib/sealcluster /opt/cni/bin /usr/bin /var/lib/kubelet /var/lib/containerd; do
-		real=$(readlink -m "$R$directory")/ awk '{ point = $2 == "/" ? "/" : $2 "/" }
-			index(ENVIRON["real"], point) == 1 && length(point) >= longest { longest = length(point); options = $4 }
-			END { exit options !~ /(^|,)noexec(,|$)/ }' /proc/mounts && printf '%s\n' "$directory"
-	done
+	set -- "$R/var/lib/sealos" "$S" "$R/opt/cni/bin" "$R/usr/bin" "$R/var/lib/kubelet" "$R/var/lib/containerd"
+	real_paths=$(exec readlink -m "$@") prefix=$R awk 'BEGIN {
+		count = split(ENVIRON["real_paths"], real, "\n")
+		while ((getline <"/proc/mounts") > 0) {
+			point = $2 == "/" ? "/" : $2 "/"
+			for (i = 1; i <= count; i++) if (index(real[i] "/", point) == 1 && length(point) >= longest[i]) { longest[i] = length(point); options[i] = $4 }
+		}
+		for (i = 1; i <= count; i++) if (options[i] ~ /(^|,)noexec(,|$)/) print substr(ARGV[i], length(ENVIRON["prefix"]) + 1)
+	}' "$@"
 	section occupied
 	for directory in /var/lib/etcd /var/lib/containerd /var/lib/kubelet; do
 		# Of kubelet's directory only a whole disk matters: single files in it are saved when it is emptied.

@@ -76,6 +76,6 @@ while [ "$idle" -lt 12 ] && kill -0 "$listener" 2>/dev/null; do
 	wait -n
 	idle=$((idle + 1))
 	for slot in slot.*; do
-		flock -n "$slot" true || idle=0
+		flock -n 9 9<"$slot" || { idle=0 && break; }
 	done
 done

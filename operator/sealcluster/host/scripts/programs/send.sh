@@ -60,7 +60,7 @@ while :; do
 	esac
 	printf 'got\n'
 done
-if [ "$(digest_of "$part")" != "$digest" ]; then
+if ! has_digest "$part" "$digest"; then
 	rm -f "$part"
 	printf 'corrupt\n'
 else

@@ -49,11 +49,15 @@ check_fence() {
 	fi
 }
 
+write_id() {
+	printf '%s %s %s\n' "$step" "$digest" "$attempt" >"$staged/id" && [ -s "$staged/id" ]
+}
+
 stage() {
 	output=$(mktemp -d "$S/jobs/.stage.XXXXXX" 2>&1) || answer refused "$output"
 	staged=$output
-	if ! output=$(tar -x -o -p -C "$staged" -f - 2>&1) || ! output=$(printf '%s %s %s\n' "$step" "$digest" "$attempt" 2>&1 >"$staged/id") ||
-		! [ -s "$staged/id" ]; then
+	# Only a write that has failed is repeated in a subshell, for the words of its error.
+	if ! output=$(tar -x -o -p -C "$staged" -f - 2>&1) || ! { write_id 2>/dev/null || output=$(write_id 2>&1); }; then
 		answer refused "$(printf '%s' "$output" | tr '\n' ' ' | cut -c 1-400)"
 	fi
 }
@@ -106,10 +110,10 @@ check_identity() {
 yield_to_timer() {
 	[ -z "$final" ] && [ "$step" != fence ] || return 0
 	for timed in "$S"/jobs/etcd-snapshot-timer-*/lock; do
-		if [ ! -e "$timed" ] || flock -n "$timed" true; then continue; fi
+		is_locked "$timed" || continue
 		remove_staged
 		release_lock
-		flock -w "$wait" "$timed" true
+		await_unlocked "$wait" "$timed"
 		answer running
 	done
 }
@@ -158,12 +162,12 @@ follow() {
 	polls=0
 	read_uptime
 	until=$((up + wait * 100))
-	while ! [ -e "$d/began" ] && ! [ -s "$d/rc" ] && [ "$polls" -lt 50 ]; do
+	while ! [ -e "$d/began" ] && ! [ -s "$d/rc" ] && [ "$polls" -lt 15 ]; do
 		polls=$((polls + 1))
-		sleep 0.01
+		sleep 0.04
 	done
 	while ! [ -s "$d/rc" ]; do
-		if flock -w "$wait" "$d/lock" true && ! [ -s "$d/rc" ]; then
+		if await_unlocked "$wait" "$d/lock" && ! [ -s "$d/rc" ]; then
 			if ! job_lives "$d" && ! [ -s "$d/rc" ]; then answer interrupted; fi
 			sleep 0.2
 		fi

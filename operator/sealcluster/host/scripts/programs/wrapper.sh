@@ -8,7 +8,10 @@ cd "$d" || exit 74
 exec 9>lock
 flock -w 30 9 || exit 75
 [ -s rc ] && exit 0
-mkdir began 2>/dev/null || exit 75
+# With -C, only one process can create the mark.
+set -C
+true 2>/dev/null >began || exit 75
+set +C
 
 log_max=1048576
 stopped=
@@ -27,18 +30,22 @@ born() {
 	set -- ${1##*)}
 	printf '%s\n' "${20}"
 }
+# Copies the input, up to the limit of a log. Fails if some of it may be left.
+copy_beginning() {
+	if command -v stdbuf >/dev/null 2>&1; then
+		stdbuf -o0 head -c "$log_max" || return 1
+	else
+		head -c "$log_max" || return 1
+	fi
+	read -r _ position </proc/self/fdinfo/1 && [ "$position" -lt "$log_max" ]
+}
 export HOME=/root
 : >out
 mkfifo -m 600 pipe || exit 74
 (
 	exec 9>&-
-	if command -v stdbuf >/dev/null 2>&1; then
-		stdbuf -o0 head -c "$log_max" >log
-	else
-		head -c "$log_max" >log
-	fi
 	# On a named pipe, `tail` of the Rust coreutils waits for another writer. So `cat` reads it.
-	cat | tail -c 65536 >log.tail
+	copy_beginning >log || cat | tail -c 65536 >log.tail
 	: >logged
 ) <pipe &
 trap 'stopped=1' TERM

@@ -40,7 +40,9 @@ essentials() {
 
 # directory KEY: reads the output of `config dump`, and prints that directory of containerd without links.
 directory() {
-  sed -n -E "s/^$1 = [\"'](.+)[\"']\$/\1/p" | tail -n 1 | xargs -r -d '\n' readlink -m --
+  local path
+  path=$(sed -n -E "s/^$1 = [\"'](.+)[\"']\$/\1/p")
+  [ -z "$path" ] || readlink -m -- "${path##*$'\n'}"
 }
 
 # Prints the data directory of the pods that exist. With another one, containerd would forget them, while they go on running.
@@ -84,10 +86,10 @@ settings() {
 # is_free_root DIRECTORY: succeeds if this data directory is no fault, although no pod uses it.
 is_free_root() { [ -z "${needed[root]}" ] || [ "$1" = "${also_right_root:-}" ]; }
 
-# faults MAIN DROP_IN...: prints in one line how the result of these files differs from what the cluster needs.
-faults() {
+# differences: reads settings, and prints in one line how they differ from what the cluster needs.
+differences() {
   local name value separator=
-  settings "$@" | while IFS='=' read -r name value; do
+  while IFS='=' read -r name value; do
     if [ "$name" = unreadable ]; then
       printf '%s' "containerd would not start ($value)"
     elif [ "$name" = root ] && is_free_root "$value"; then
@@ -99,10 +101,14 @@ faults() {
   done
 }
 
+# faults MAIN DROP_IN...: prints the differences that result from these files.
+faults() { settings "$@" | differences; }
+
 refuse() { die "$1: with this file, $2. containerd stays as it is. $3"; }
 
 declare -A needed
-while IFS='=' read -r name value; do needed[$name]=$value; done < <(settings "$image_config")
+image_settings=$(set -e && settings "$image_config")
+while IFS='=' read -r name value; do needed[$name]=$value; done < <(printf '%s\n' "$image_settings")
 needed[CRI]=on
 needed["registry.mirrors or TLS settings beside config_path"]=none
 
@@ -118,7 +124,12 @@ if [ -n "${needed[unreadable]:-}" ]; then
 fi
 image_root=${needed[root]}
 needed[root]=$(root_in_use)
-all=$(faults "$next/config.toml" "${ours[@]}" "${theirs[@]}")
+if [ -z "${ours[*]}${theirs[*]}" ] && cmp -s "$next/config.toml" "$image_config"; then
+  # containerd has just been asked about this very file.
+  all=$(printf '%s\n' "$image_settings" | differences)
+else
+  all=$(faults "$next/config.toml" "${ours[@]}" "${theirs[@]}")
+fi
 [ -n "$all" ] || exit 0
 
 if [ -n "${needed[root]}" ] && [ "$image_root" != "${needed[root]}" ]; then

@@ -10,7 +10,7 @@ UNITS=/etc/systemd/system
 REGISTRY_ACCESS=/etc/cluster-registry
 export ROOTFS UNITS REGISTRY_ACCESS
 
-log() { printf '%s %s: %s\n' "$(date +%H:%M:%S)" "${0##*/}" "$*" >&2; }
+log() { printf '%(%H:%M:%S)T %s: %s\n' -1 "${0##*/}" "$*" >&2; }
 
 die() {
   log "$*"

@@ -30,7 +30,15 @@ take_over() {
 
 end_take_over() { rm -f /usr/bin/kubelet-pre-start.sh; }
 
-listed() { grep -qsxF -- "$2" "$STATE/$1.files"; }
+# listed PART FILE: succeeds if the file is on the part's list. It runs for every file, so it starts no process.
+listed() {
+  local line
+  installed "$1" || return 1
+  while IFS= read -r line || [ -n "$line" ]; do
+    [ "$line" != "$2" ] || return 0
+  done <"$STATE/$1.files"
+  return 1
+}
 
 # list PART FILE...
 list() {
@@ -43,7 +51,7 @@ list() {
 
 make_folder() {
   [ ! -d "$1" ] || return 0
-  make_folder "$(dirname "$1")"
+  [ -d "${1%/*}/" ] || make_folder "$(dirname "$1")"
   printf '%s\n' "$1" >>"$STATE/folders"
   mkdir "$1"
 }
@@ -61,7 +69,7 @@ put() {
     fi
     list "$part" "$target"
   fi
-  rm -f "$original.stamp"
+  [ ! -e "$original.stamp" ] || rm -f "$original.stamp"
   if ! is_copy "$source" "$target" "$mode"; then
     install -m "$mode" "$source" "$target.sealcluster"
     mv -f "$target.sealcluster" "$target"
@@ -84,7 +92,7 @@ updated() {
 
 # put_text PART TARGET MODE: the same for standard input.
 put_text() {
-  (umask 077 && cat >"$STATE/text")
+  (umask 077 && exec cat >"$STATE/text")
   put "$1" "$STATE/text" "$2" "$3"
   rm -f "$STATE/text"
 }

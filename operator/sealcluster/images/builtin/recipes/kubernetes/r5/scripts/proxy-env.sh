@@ -11,7 +11,7 @@ value_of() {
 }
 
 names=(HTTP_PROXY HTTPS_PROXY NO_PROXY http_proxy https_proxy no_proxy)
-if [ -z "${HTTP_PROXY:-}${HTTPS_PROXY:-}${http_proxy:-}${https_proxy:-}" ] && [ -r /etc/environment ]; then
+if [ -z "${HTTP_PROXY:-}${HTTPS_PROXY:-}${http_proxy:-}${https_proxy:-}" ] && LC_ALL=C grep -qsi _proxy= /etc/environment; then
   for name in "${names[@]}"; do
     value=$(value_of "$name")
     [ -z "$value" ] || export "$name=$value"
