@@ -71,3 +71,15 @@ def test_another_proxy_replaces_the_former_one_and_nothing_else(host, tmp_path):
     lines = (tmp_path / "etc/environment").read_text().splitlines()
     assert len(lines) == 7 and {'NAME="a b"', "HTTP_PROXY=http://new:3128", "no_proxy=localhost,127.0.0.1,.lan"} <= set(lines)
     assert "old" not in (tmp_path / "etc/apt/apt.conf.d/90proxy").read_text()
+
+
+@pytest.mark.parametrize(
+    ("version", "offered"), [("crun version 1.8.1", False), ("crun version 1.14.3", True), ("runc version 1.1.5", True)]
+)
+def test_a_crun_that_is_too_old_for_containerd_is_not_offered(host, tmp_path, version, offered):
+    binary = tmp_path / "runtime"
+    binary.write_text(f"#!/bin/sh\necho {version}\n")
+    binary.chmod(0o755)
+    done = host("bash runtime.sh", HANDLER="second", BINARY=str(binary))
+    assert (done.returncode == 0, (tmp_path / "etc/containerd/conf.d/50-second.toml").exists()) == (offered, offered)
+    assert offered or "install 1.14.3 or later" in done.stderr
