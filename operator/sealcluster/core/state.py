@@ -13,7 +13,7 @@ from enum import StrEnum
 from functools import cache
 from typing import Any, TypeVar, cast, get_args, get_origin, get_type_hints
 
-from sealcluster.api import ROTATE_ALL_KEYS_ANNOTATION
+from sealcluster.api import ROTATE_ALL_KEYS_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION
 from sealcluster.api.roles import SEALOS_ROLES
 from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.generation import Generation
@@ -681,7 +681,8 @@ class StateRecord(Record):
         """The snapshot has the Nodes of the lost hosts. `kubeadm init` writes everything else again."""
         lost = (name for name, entry in self.inventory.items() if "control-plane" in entry.roles)
         secrets = (Pending.SECRETS,) if self.encryption.request or self.has_rotated_all_keys else ()
-        former_cas = (Pending.VERSION,) if self.has_rotated_all_keys else ()  # that step withdraws those in the snapshot
+        has_rotated_cas = self.has_rotated_all_keys or ROTATE_AUTHORITIES_ANNOTATION in self.served
+        former_cas = (Pending.VERSION,) if has_rotated_cas else ()  # that step withdraws those in the snapshot
         pending = (*former_cas, Pending.NODES, *secrets)
         return replace(self.with_released(*lost), restore=RestoreRecord(self.restore.request, pending=pending))
 

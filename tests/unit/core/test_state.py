@@ -9,7 +9,8 @@ from hypothesis import strategies as st
 
 from sealcluster.core.image_records import recorded
 from sealcluster.core.images import ImageInfo
-from sealcluster.core.state import FORMAT, FirstKey, GuestRecord, ImageRecord, InitRecord, InventoryEntry, StateRecord
+from sealcluster.core.requests import ROTATIONS, with_served
+from sealcluster.core.state import FORMAT, FirstKey, GuestRecord, ImageRecord, InitRecord, InventoryEntry, Pending, StateRecord
 from unit.properties.strategies import quick
 
 FULL = StateRecord(
@@ -102,3 +103,10 @@ def test_releasing_a_host_ends_its_etcd_change():
 @pytest.mark.parametrize(("drained", "is_update"), [("", False), ("maintenance", False), ("a boot ID", True)])
 def test_only_a_boot_id_marks_a_drain_for_an_update(drained, is_update):
     assert replace(FULL.inventory["m1"], drained=drained).drained_for_update is is_update
+
+
+@pytest.mark.parametrize("annotation", ROTATIONS)
+def test_a_rebuild_withdraws_the_former_cas_of_its_snapshot_after_any_rotation(annotation):
+    state = StateRecord("cluster")
+    assert Pending.VERSION not in state.without_control_plane("digest").restore.pending
+    assert Pending.VERSION in with_served(state, annotation, "1").without_control_plane("digest").restore.pending
