@@ -78,6 +78,9 @@ every "${hosts[@]:1}" -- pull &
 pulling=$!
 certificate_key=$(head -c 32 /dev/urandom | od -An -tx1 | tr -d ' \n')
 sed "s/@ADDRESS@/$first/; s/@VERSION@/$version/" "$here/kubeadm.yaml" | on "$first" "cat >/root/kubeadm.yaml"
+on "$first" "mkdir -p /root/patches && cat >/root/patches/corednsdeployment+strategic.json" <<'EOF'
+{"spec": {"template": {"spec": {"containers": [{"name": "coredns", "readinessProbe": {"periodSeconds": 1, "failureThreshold": 30}}]}}}}
+EOF
 on "$first" "kubeadm init --config /root/kubeadm.yaml --skip-token-print --ignore-preflight-errors SystemVerification" >"$logs/init" 2>&1 ||
   { tail -n 40 "$logs/init" >&2 && false; }
 stage init

@@ -77,7 +77,7 @@ push() {
   local leave=(--exclude=./registry --exclude=./cri/registry)
   [ "$1" != "$first" ] || leave=()
   [ "$(role "$1")" = master ] || leave+=(--exclude=./helm)
-  tar -C "$content/kubernetes" "${leave[@]}" -cf - . | on "$1" "mkdir -p $rootfs && tar -xf - -C $rootfs"
+  tar -C "$content/kubernetes" "${leave[@]}" -b 1024 -cf - . | on "$1" "mkdir -p $rootfs && tar -b 1024 -xf - -C $rootfs"
 }
 
 # write_result BYTES: writes the times of all stages, and received bytes by host.
