@@ -52,6 +52,11 @@ def assert_repaired_after_spegel(machine, image: str, reconcile: Callable[[], ob
 def assert_repaired_after_empty_config(machine, reconcile: Callable[[], object]) -> None:
     """A containerd that has started with an empty file runs with the image's settings again."""
     with_systemd = '"SystemdCgroup": true'
+    # containerd would try to pull its default pause image from the internet.
+    ours, default = (
+        re.search(r"[\w.:/]+/pause:[\d.]+", _output(machine, f"containerd config {which}"))[0] for which in ("dump", "default")
+    )
+    machine.exec(f"ctr -n k8s.io images tag --force {ours} {default}")
     machine.exec(f": >{CONFIG} && sleep 1 && systemctl restart containerd")
     info = "for i in $(seq 30); do crictl info && exit; sleep 1; done; exit 1"
     assert with_systemd not in _output(machine, info)
