@@ -70,6 +70,8 @@ def test_nobody_notices_an_upgrade_directly_after_the_creation(managed, limit, v
         versions[-1]
     )
     assert etcd_versions(here, cluster) == ["3.6" if KUBERNETES in versions else "3.5"] * 3
+    taken = {step.name for m in machines.values() for step in steps(m.name, m.rootfs, began)}
+    assert taken & {"etcd-patch", "kubeadm-upgrade"} == {"kubeadm-upgrade"}, "a new cluster needs no intermediate version of etcd"
     assert (nodes.unready, application.lost, writer.lost) == ({}, [], [])
     shown = [(p["done"], p["total"]) for p in progress if p.get("phase") == "rollout"]
     total = 5 + 3 * (len(versions) - 2)

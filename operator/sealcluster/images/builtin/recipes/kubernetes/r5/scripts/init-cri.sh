@@ -164,8 +164,8 @@ list_mount_records cri containerd kubelet
 # containerd creates these.
 for folder in /opt/containerd{,/bin,/lib}; do make_folder "$folder"; done
 put cri "$ROOTFS/etc/containerd.service" "$UNITS/containerd.service" 0644
+systemctl enable --quiet --no-reload containerd.service
 systemctl daemon-reload
-systemctl enable --quiet containerd.service
 start_containerd
 reload_profile
 log "containerd runs"
