@@ -76,6 +76,8 @@ def test_a_host_that_joins_after_a_restore_from_before_an_upgrade_gets_the_new_v
     cluster.kubectl("create", "configmap", "lost")
     upgraded = kept_by_kubeadm(cluster)
     assert upgraded[:2] == (KUBERNETES, KUBERNETES)
+    journal = here.lab.machines["m1"].exec("cat /var/lib/sealcluster/journal").stdout
+    assert b"etcd-patch" in journal, "the older image lacks the patch of etcd that the upgrade needs"
 
     snapshots = json.loads(here.cli("snapshots", "-o", "json", *state).stdout)["snapshots"]
     here.cli("restore", "--snapshot", next(s["name"] for s in snapshots if s["version"] == PREVIOUS), "--yes", *state, timeout=1200)
