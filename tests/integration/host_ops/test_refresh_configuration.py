@@ -9,7 +9,7 @@ from sealcluster.core.ops import RefreshConfiguration
 from sshkit.ops import ROOT, done
 
 KUBECTL = """#!/bin/sh
-shift 6
+shift 8
 case $* in
 'get configmap cluster-info'*) echo '    certificate-authority-data: former' ;;
 'get configmap kubeadm-config'*) printf '    kind: ClusterConfiguration\\n    kubernetesVersion: v1.33.4\\n' ;;
