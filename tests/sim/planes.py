@@ -29,7 +29,7 @@ def simulate_operator(
             if ready:
                 await plane.until(plane.ready, 3600)
             await scenario(plane)
-            assert plane.problems() == []
+            assert plane.problems() == [], plane.problems()
         finally:
             await plane.end()
 

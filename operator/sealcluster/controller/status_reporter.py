@@ -81,7 +81,8 @@ class StatusReporter:
         self._resuming = False
         now = self._now()
         self._durations.add(self._phases.seen(report, now))
-        self._packed = pack(self._offer(make_status(report, self._last(), now, self._phases.under_way)))
+        if report.view.generation >= self._generation:  # the engine gets an edit only once that is validated, and reports meanwhile
+            self._packed = pack(self._offer(make_status(report, self._last(), now, self._phases.under_way)))
         for event in self._event_log.new(report):
             self._event(event.reason, event.text, warning=event.warning)
 

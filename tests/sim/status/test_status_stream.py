@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from labkit import argocd
+from sealcluster.controller.reconciler import Reconciler
 from sim.simulate import cluster
 from sim.status_readers import CHECK, DONE, GOING, MAKING, SICK, STUCK, Object, PlaneWithReaders, simulate_with_readers
 from simulator.model.images import CNI, ROOTFS
@@ -41,6 +42,25 @@ def test_a_creation_is_in_progress_until_it_is_done(names: tuple[str, ...]) -> N
     assert plane.readings == [MAKING] * (len(plane.readings) - 1) + [DONE]
     assert len(plane.readings) > 15, "a person saw something happen"
     assert plane.versions[0]["status"] == {"observedGeneration": -1}
+
+
+def test_reports_during_the_validation_of_an_edit_do_not_lower_the_observed_generation(monkeypatch) -> None:
+    errors = Reconciler._errors
+
+    async def slowly(reconciler, edited):
+        await asyncio.sleep(20)
+        return await errors(reconciler, edited)
+
+    async def scenario(plane: PlaneWithReaders) -> None:
+        plane.submit(cluster("m1"))
+        plane.start()
+        await plane.until(lambda: plane.model.machine("m1").owner is not None, 600)
+        monkeypatch.setattr(Reconciler, "_errors", slowly)
+        plane.submit(cluster("m1", "w1"))
+        await plane.done()
+
+    generations = [version["status"]["observedGeneration"] for version in simulate_with_readers(scenario).versions]
+    assert generations == sorted(generations)
 
 
 def test_an_edit_is_in_progress_from_its_first_version_on() -> None:
