@@ -24,8 +24,8 @@ put registry "$ROOTFS/scripts/wait-for-mounts.sh" /usr/bin/registry-wait-for-mou
 list_mount_records registry registry registry-pull
 with_paths registry.service | put_text registry "$UNITS/registry.service" 0644
 with_paths registry-pull.service | put_text registry "$UNITS/registry-pull.service" 0644
+systemctl enable --quiet --no-reload registry.service
 systemctl daemon-reload
-systemctl enable --quiet registry.service
 if [ -e $outdated ] || ! systemctl is-active --quiet registry.service; then
   systemctl restart registry.service
 else
