@@ -209,13 +209,22 @@ class ObservedCluster:
         )
 
     def _renamed(self, host: HostView) -> bool:
-        """True if the machine is still on record under another name. That host has to be released first."""
+        """True if the machine is still on record under another name. That host has to be released first. Its clone stays out for good."""
         if host.facts is None:
             return False
         owner = host.facts.owner
         if owner is None:  # it may have been cleaned already
             return host.entry is None and host.facts.machine_id in self._machines_being_removed
-        return self.owns(host) and owner.name not in ("", host.name) and owner.name in self.state.inventory
+        has_other_name = self.owns(host) and owner.name not in ("", host.name)
+        return has_other_name and (owner.name in self.state.inventory or self.is_copy_of_released(host))
+
+    def is_copy_of_released(self, host: HostView) -> bool:
+        """True for a new host with the installation of one that has left under another name, at an address that it does not have."""
+        facts = host.facts
+        if facts is None or facts.owner is None or host.entry is not None:
+            return False
+        has_other_name = self.owns(host) and facts.owner.name != host.name
+        return has_other_name and facts.owner.name in self.state.released and host.node_ip not in facts.addresses
 
     @cached_property
     def _machines_being_removed(self) -> frozenset[str]:

@@ -47,13 +47,18 @@ def test_a_second_row_for_a_machine_of_the_cluster_is_told_and_never_ready():
     simulate(cluster("m1", "w1"), scenario)
 
 
+def clone_of(sim, original):
+    clone = sim.model.add(Machine("w2", specs.address(22)))
+    for name in ("files", "owner", "journal", "managed", "fence", "generation"):
+        setattr(clone, name, copy.deepcopy(getattr(sim.machine(original), name)))
+    return clone
+
+
 @pytest.mark.parametrize(("original", "has_own_id"), [("w1", True), ("w1", False), ("m1", True)])
 def test_a_clone_of_a_joined_host_is_left_alone_and_joins_once_it_is_reinstalled(original, has_own_id):
     async def scenario(sim):
         await sim.settled()
-        clone = sim.model.add(Machine("w2", specs.address(22)))
-        for name in ("files", "owner", "journal", "managed", "fence", "generation"):
-            setattr(clone, name, copy.deepcopy(getattr(sim.machine(original), name)))
+        clone = clone_of(sim, original)
         if not has_own_id:
             clone.machine_id = sim.machine(original).machine_id
         journal = dict(clone.journal)
@@ -68,5 +73,22 @@ def test_a_clone_of_a_joined_host_is_left_alone_and_joins_once_it_is_reinstalled
         clone.reinstall()
         await sim.apply(cluster("m1", "w1", "w2"), 1800)
         assert sim.nodes() == ["m1", "w1", "w2"]
+
+    simulate(cluster("m1", "w1"), scenario)
+
+
+def test_a_clone_that_replaces_its_original_is_named_and_left_alone():
+    async def scenario(sim):
+        await sim.settled()
+        clone = clone_of(sim, "w1")
+        journal = dict(clone.journal)
+        sim.submit(cluster("m1", "w2"))
+        await asyncio.sleep(300)
+        (problem,) = sim.last.problems
+        assert (problem.host, "reinstall" in problem.remedy, clone.journal) == ("w2", True, journal)
+        await sim.apply(cluster("m1"), 600)
+        clone.reinstall()
+        await sim.apply(cluster("m1", "w2"), 1800)
+        assert sim.nodes() == ["m1", "w2"]
 
     simulate(cluster("m1", "w1"), scenario)

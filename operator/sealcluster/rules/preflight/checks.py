@@ -144,32 +144,34 @@ def _check_unique_installations(view: ClusterView) -> Iterator[Check]:
     Leaving the spec drops the recorded host key, which a reinstallation changes.
     """
     for host in view.hosts.values():
-        other = _same_machine_in_spec(view, host)
+        other = _original_of(view, host)
         if other is not None:
             yield Check(
                 host.name,
                 "installation-unique",
                 ok=False,
                 reason=Reason.DUPLICATE_MACHINE_ID,
-                value=other.name,
-                message=f"the machine at {host.address} is already host {other.name}, or a clone of it",
-                remedy=f"remove {host.name} from the spec. A clone acts as {other.name}, also with a new machine ID: "
+                value=other,
+                message=f"the machine at {host.address} is already host {other}, or a clone of it",
+                remedy=f"remove {host.name} from the spec. A clone acts as {other}, also with a new machine ID: "
                 "power it off, reinstall its operating system, and only then add it again",
             )
 
 
-def _same_machine_in_spec(view: ClusterView, host: HostView) -> HostView | None:
-    """Return the other host of the spec as which this machine is claimed. None if there is none, or it is leaving."""
+def _original_of(view: ClusterView, host: HostView) -> str | None:
+    """Return the name of the other host as which this machine is claimed. None if there is none, or it is leaving."""
     if host.facts is None or host.spec is None:
         return None
     owner = host.facts.owner
     if owner is None or owner.cluster_id != view.state.cluster_id:
         return None
+    if view.is_copy_of_released(host):
+        return owner.name
     other = view.hosts.get(owner.name)
     if other is None or other.name == host.name:
         return None
     stays = other.entry is not None and other.spec is not None and not other.leaving
-    return other if stays else None
+    return other.name if stays else None
 
 
 def _check_unique_node_addresses(observed: Observed) -> Iterator[Check]:
