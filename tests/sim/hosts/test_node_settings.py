@@ -1,11 +1,14 @@
 """Labels and taints follow the spec in both directions, touch no machine, and leave alone what others put on a Node."""
 
+import asyncio
+
 import pytest
 
 from sealcluster.api.hosts import Taint
 from sealcluster.rules.taints import taint_warnings
 from sim.simulate import cluster, simulate
 from sim.updates.common import images, push
+from simulator.true_ready import TIME_TO_NOTICE, TrueReady
 
 THEIRS = ("somebody.example/gpu", "yes", "NoSchedule")
 MASTER = ("node-role.kubernetes.io/control-plane", "", "NoSchedule")
@@ -110,3 +113,16 @@ def test_the_warning_follows_the_taints_whoever_has_set_them():
         assert not await warned(sim, "m2")
 
     simulate(plain, scenario)
+
+
+@pytest.mark.thorough
+def test_the_judge_notices_a_worker_that_keeps_the_taint(monkeypatch):
+    monkeypatch.setattr("sealcluster.api.hosts.Host.is_also_worker", False)
+
+    async def scenario(sim):
+        await sim.settled()
+        sim.each.append(TrueReady(sim).report)
+        await asyncio.sleep(2 * TIME_TO_NOTICE)
+
+    with pytest.raises(AssertionError, match="the worker m1 has the control-plane taint"):
+        simulate(cluster("m1", "w1", roles={"m1": BOTH}), scenario)

@@ -210,7 +210,7 @@ def test_the_default_vip_of_the_environment_and_the_command():
         (minimal(hosts=[{"ips": ["10.0.0.1"], "roles": []}]), "spec.hosts[0].roles"),
         (minimal(hosts=[{"ips": ["10.0.0.1"], "roles": ["king"]}]), "spec.hosts[0].roles"),
         (minimal(hosts=[{"ips": ["10.0.0.1"], "roles": ["registry"]}]), "spec.hosts[0].roles"),
-        (minimal(hosts=[{"ips": ["10.0.0.1"], "roles": ["master", "node"]}]), "spec.hosts[0].roles"),
+        (minimal(hosts=[{"ips": ["10.0.0.1"], "roles": ["amd64"]}]), "spec.hosts[0].roles"),
         (minimal(hosts=[{"ips": ["10.0.0.1"], "roles": ["master"], "env": ["x"]}]), "spec.hosts[0].env[0]"),
         (minimal(hosts=[{"ips": ["10.0.0.1"], "roles": ["master"], "ssh": "x"}]), "spec.hosts[0].ssh"),
         (minimal(ssh={"port": "x"}), "spec.ssh.port"),
@@ -237,3 +237,9 @@ def test_what_cannot_be_converted_is_named(text, field):
 def test_subtracting_defaults():
     document = {"a": {"b": 1, "c": [1, 2]}, "d": False, "e": {}, "taints": [], "n": None}
     assert without(document, {"a": {"b": 1, "c": [1]}, "d": False}) == {"a": {"c": [2]}, "taints": [], "n": None}
+
+
+def test_a_master_that_is_also_a_node_keeps_both_roles():
+    roles = (("10.0.0.1", ["node", "master"]), ("10.0.0.2", ["node"]), ("10.0.0.1", ["registry"]))
+    hosts, _ = convert_hosts([{"ips": [address], "roles": own} for address, own in roles], {"port": 22}, "demo")
+    assert {host["name"]: host["roles"] for host in hosts} == {"master-1": ["control-plane", "worker", "registry"], "node-1": ["worker"]}

@@ -11,7 +11,7 @@ from sealcluster.api.roles import SEALOS_ROLES
 from sealcluster.render.kubeadm.inputs import FieldError
 
 _ARCHES = ("amd64", "arm64", "x86_64", "aarch64")
-_ONE_ROLE = "a host must be either master or node, and registry only in addition"
+_NO_ROLE = "a host must be master, node or both, and registry only in addition"
 ROLES = {theirs: str(role) for role, theirs in SEALOS_ROLES.items()}
 """Roles by sealos' names, in the order in which a Clusterfile lists them."""
 
@@ -77,8 +77,9 @@ def _add_registries(hosts: list[dict[str, Any]], registries: list[tuple[str, str
     for address, where in registries:
         roles = next((host["roles"] for host in hosts if host["address"] == address), None)
         if roles is None:
-            raise FieldError(f"{where}.roles", _ONE_ROLE)
-        roles[1:] = [ROLES["registry"]]
+            raise FieldError(f"{where}.roles", _NO_ROLE)
+        if ROLES["registry"] not in roles:
+            roles.append(ROLES["registry"])
 
 
 def environment(pairs: Any, where: str) -> dict[str, str]:
@@ -104,8 +105,8 @@ def _roles(roles: Any, where: str) -> list[str]:
     if unknown:
         raise FieldError(where, f"{unknown[0]!r} must be one of {', '.join(ROLES)} or an architecture")
     found = [role for role in ROLES if role in roles]
-    if ("master" in found) == ("node" in found) and found != ["registry"]:
-        raise FieldError(where, _ONE_ROLE)
+    if not found:
+        raise FieldError(where, _NO_ROLE)
     return found
 
 
@@ -165,4 +166,4 @@ def _port(value: Any, where: str) -> int:
 def _name(roles: list[str], hosts: list[dict[str, Any]]) -> str:
     """Return a name such as ``master-2`` for the second master, because a Clusterfile has no host names."""
     role = "master" if "master" in roles else "node"
-    return f"{role}-{sum(ROLES[role] in host['roles'] for host in hosts) + 1}"
+    return f"{role}-{sum(host['name'].startswith(role) for host in hosts) + 1}"
