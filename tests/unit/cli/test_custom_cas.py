@@ -65,15 +65,16 @@ def test_recovered_records_need_no_files_and_still_know_whose_ca_it_is(cli, tmp_
         ({}, "not a directory with a CA"),
         ({"ca.crt": FIRST.pair[0]}, "ca.key"),
         ({"etcd.crt": FIRST.pair[0], "etcd.key": NEXT.pair[1]}, "belongs to none"),
-        ({"ca.crt": "0\x02\x01\x00", "ca.key": FIRST.pair[1]}, "x509 -inform der"),
+        ({"ca.crt": "0\x82\x01\x000\x82\x01\x00", "ca.key": FIRST.pair[1]}, "x509 -inform der"),
         ({"front-proxy-ca.crt": FIRST.pair[0]}, "kubeadm's name"),
     ],
 )
 def test_wrong_files_are_refused_before_anything_is_stored(cli, tmp_path, files, cause):
     for name, text in files.items():
-        (tmp_path / name).write_text(text)
+        (tmp_path / name).write_text(text, encoding="latin-1")
     refused = cli.run("--ca-dir", str(tmp_path))
     assert (refused.code, cause in refused.err) == (2, True), refused.err
+    assert refused.err.count("openssl") <= 1
     assert Records(cli.state, "default").last_applied() is None
 
 

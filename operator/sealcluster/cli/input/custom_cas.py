@@ -24,7 +24,7 @@ def refer_to_cas(spec: dict[str, Any], cluster: str, directory: Path) -> Referen
         if not any(map(text_files.is_file, files)):
             _refuse_kubeadm_name(directory, name)
             continue
-        certificate, key = map(_read_pem, files)
+        certificate, key = (text_files.read_nonempty(file, "a CA") for file in files)
         try:
             read_custom(name, (certificate, key))
         except TerminalError as error:
@@ -35,16 +35,6 @@ def refer_to_cas(spec: dict[str, Any], cluster: str, directory: Path) -> Referen
     if not secrets:
         raise invalid_spec(f"reading --ca-dir: {directory} is not a directory with a CA", _NAMES)
     return secrets
-
-
-def _read_pem(file: Path) -> str:
-    """Returns the file's text. Raises TerminalError, with a remedy for the binary form in which many CAs hand out certificates."""
-    try:
-        return text_files.read_nonempty(file, "a CA")
-    except TerminalError as error:
-        tool = "x509" if file.suffix == ".crt" else "pkey"
-        remedy = f"supply it as PEM text; to convert DER, run `openssl {tool} -inform der -in FILE`"
-        raise invalid_spec(error.message, error.remedy or remedy) from None
 
 
 def _refuse_kubeadm_name(directory: Path, name: str) -> None:
