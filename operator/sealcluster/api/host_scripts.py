@@ -1,8 +1,9 @@
 """Scripts that prepare the operating system of hosts."""
 
-from typing import Annotated, ClassVar
+from collections.abc import Mapping
+from typing import Annotated, Any, ClassVar
 
-from pydantic import StringConstraints
+from pydantic import StringConstraints, model_validator
 
 from sealcluster.api.base import ApiModel, Rule
 from sealcluster.api.hosts import Host
@@ -41,6 +42,17 @@ class HostScript(ApiModel):
     timeout: Duration = "30m"
     """How long the script may run on a host.
     Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _refuse_nulls_in_selector(cls, data: Any) -> Any:
+        """Refuses a selector or a label without a value. Dropping it, like any other null, would select more hosts."""
+        selector = data.get("hostSelector", {}) if isinstance(data, Mapping) else {}
+        if selector is None:
+            raise ValueError("hostSelector: is empty: name a label, or remove the field to select all hosts")
+        if isinstance(selector, Mapping) and None in selector.values():
+            raise ValueError('hostSelector: has a label without a value: give it one, or "" for the empty value')
+        return data
 
     def selects(self, host: Host) -> bool:
         """Returns True if the script is for this host."""

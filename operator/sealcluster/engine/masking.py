@@ -26,6 +26,8 @@ _VALUE = r"""[ \t]*(?:"([^"\n]+)"|'([^'\n]+)'|([^\s"',;{}\[\]]+))"""
 _NAMES_OF_PASSWORDS = r"pass(?:word|phrase|wd)?|pwd|(?<!existing)secret(?:_?(?:access_?)?key)?|token|api_?key|\bpin"
 _PASSWORD = re.compile(rf"""(?i)(?:{_NAMES_OF_PASSWORDS})["']?[ \t]*[:=]{_VALUE}""")
 _ASSIGNED = re.compile(rf"={_VALUE}")
+_TRACING = re.compile(r"\bset [-\w ]*(?:-[A-Za-z]*x|xtrace)")
+_SHELL_WORD = re.compile(r"""[^\s"'`;|()<>]{6,}""")
 _ENCRYPTION_KEY = re.compile(rf"""secret["']?:{_VALUE}""")
 
 
@@ -136,6 +138,8 @@ def secrets_in(text: str) -> Iterator[str]:
     yield from logins_in_urls(private)
     yield from _values(_PASSWORD, private)
     values = (*_values(_ASSIGNED, private), *(_PUBLIC.sub("", value) for value in _yaml_values(text)))
+    if _TRACING.search(private):  # bash prints each command with other quotes, so that its line is not recognised
+        values += tuple(word for word in _SHELL_WORD.findall(private) if not word.startswith(("--", "$")))
     yield from (value for value in values if not is_ordinary(value))
 
 

@@ -75,12 +75,13 @@ from sealcluster.rules.preflight.checks import MIN_FREE_MIB, check_cgroups
 from sealcluster.rules.pull_container_images import pulled, pulled_or_failed
 from sealcluster.rules.rollout import flag_check
 from sealcluster.rules.rollout.approval import missing_restore, plan_digest
-from sealcluster.rules.rollout.containerd import containerd_obstacles
+from sealcluster.rules.rollout.containerd import containerd_obstacles, reason_not_to_reboot
 from sealcluster.rules.rollout.estimate import estimate
 from sealcluster.rules.rollout.kube_proxy import RESTART_PROXY_JOB, is_restart_due, restart_job, with_proxy_change_begun
 from sealcluster.rules.rollout.operating_system import (
     REBOOT_JOB,
     describe_scripts,
+    is_reboot_requested,
     is_to_reboot,
     next_script,
     reason_for_os_work,
@@ -386,7 +387,7 @@ class Rollout(Phase):
             return self._user_script_action(host, script)
         if not is_to_reboot(view, host):
             return self._uncordon_action(view, host)
-        waiting_for = reason_not_to_update(view, host)
+        waiting_for = reason_not_to_reboot(host) or reason_not_to_update(view, host)
         return Action(self.name, REBOOT, host.name, why=reason_for_reboot(host), waiting_for=waiting_for, job=REBOOT_JOB)
 
     def _user_script_action(self, host: HostView, script: Script) -> Action:
@@ -454,6 +455,9 @@ class Rollout(Phase):
         """Do what has to precede a step that disrupts the host."""
         if action.drains:
             await try_containerd(context, view, host)
+        if _repeats_drain(view, host, action):
+            await context.executor.workload.set_unschedulable(host.name, value=True)
+            await drain(context, view, host, action)
         if action.disruptive:
             if host.foreign and not update_begun(view, host):
                 await prepare(context, view, host)
@@ -525,6 +529,16 @@ class Rollout(Phase):
 def _ends_an_update(view: ClusterView, action: Action) -> bool:
     """Return True for a step on a host whose update has begun."""
     return action.type is not RECORD and action.host in view.hosts and update_begun(view, view.hosts[action.host])
+
+
+def _repeats_drain(view: ClusterView, host: HostView, action: Action) -> bool:
+    """Return True before a host script and its reboot. A person or a restore of etcd may have uncordoned the Node since its drain.
+
+    A host that a script has broken is not drained again, because the next script may be its repair.
+    """
+    is_for_script = action.type is HOST_SCRIPT or (action.type is REBOOT and is_reboot_requested(host))
+    can_be_drained = view.cluster.reachable and view.has_ready_node(host) and not keeps_its_pods(view, host)
+    return is_for_script and can_be_drained
 
 
 def _precedes_update(host: HostView, script: Script) -> bool:

@@ -75,6 +75,20 @@ def due_scripts(view: ClusterView, host: HostView) -> list[Script]:
     return due if script.has_run_on(host) else [*due, script]
 
 
+def script_in_doubt(view: ClusterView, host: HostView) -> Script | None:
+    """Return the host script that has failed on this host, or whose current run may be the retry of a failure.
+
+    A new operator or command remembers no failure, and the facts have only the latest run.
+    """
+    for script in host_scripts(view, host):
+        run = host.last_run(script.step)
+        if run is None or run.state == "done":
+            continue
+        if run.state == "failed" or run.attempt > 1:
+            return script
+    return None
+
+
 def task_text(view: ClusterView) -> str | None:
     """Return the script of the task, or None if there is no task or its ConfigMap was not read yet."""
     places = view.spec.task_places()
@@ -86,7 +100,7 @@ def job_of_script(view: ClusterView, host: HostView, script: Script) -> Job:
     assert script.text is not None and host.entry is not None
     has_runtime = view.joined(host) or host.done(INIT_SCRIPT)
     rootfs = paths.rootfs(view.name) if has_runtime and not script.is_task else ""
-    op = RunHostScript(script.text, script.env, host.entry.machine_id, rootfs)
+    op = RunHostScript(script.text, script.env, host.entry.machine_id, rootfs, others_follow=len(due_host_scripts(view, host)) > 1)
     return Job(script.step, script.digest, op, duration(script.timeout).total_seconds())
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from sealcluster.core.ops import Claim, CleanHost, KubeadmReset, WriteHosts
+from sealcluster.core.ops import Claim, CleanHost, KubeadmReset, RunHostScript, WriteHosts
 from sealcluster.core.ops.hosts import HOSTS_COPY
 from sealcluster.core.ports import FactsQuery
 from sshkit.ops import ENTRIES, ROOT, do, done
@@ -150,3 +150,16 @@ async def test_a_script_that_empties_its_directory_does_not_get_a_shared_disk(fr
     m1.file(f"{ROOT}/scripts/clean.sh").write_text('rm -rf "${1:?}"\n')
     await done(m1, CleanHost(ROOT, (f"clean.sh ${variable}",), {variable: str(m1.file("/data"))}))
     assert present(m1, theirs, of_runtime) == ([theirs] if variable == "criData" else [theirs, of_runtime])
+
+
+@pytest.mark.parametrize(("only_prepared", "spared"), [(True, DATA), (False, ("containerd",))])
+async def test_data_that_a_host_script_has_brought_stay(cleanable, only_prepared, spared):
+    """Preflight lets no installation begin with other data in the directories of etcd and the kubelet."""
+    m1 = cleanable
+    await done(m1, Claim("c1", "m1"))
+    theirs = [f"/var/lib/{name}/member/db" for name in spared]
+    write(m1, *theirs)
+    await done(m1, RunHostScript(": has mounted them", {}, m1.file("/etc/machine-id").read_text().strip()))
+    await done(m1, CleanHost(ROOT, only_prepared=only_prepared))
+    assert present(m1, *theirs) == theirs
+    assert not m1.box.state.exists()

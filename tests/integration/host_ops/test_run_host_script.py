@@ -1,6 +1,7 @@
 """A script of the user runs only on the claimed machine, and containerd restarts only with a fit configuration."""
 
 import subprocess
+from dataclasses import replace
 
 import pytest
 
@@ -10,6 +11,7 @@ from sshkit.machine import OURS, job
 from sshkit.ops import ROOT, do, done
 
 CHECK = '[ ! -e "$3/conf.d/bad.toml" ] || { echo "12:00:00 check-containerd.sh: bad.toml: with this file, CRI is off"; exit 1; }'
+REBOOT = 'touch "$TOP/run/sealcluster-reboot"'
 
 
 def script(m1, text, rootfs="", **env):
@@ -68,3 +70,45 @@ async def test_a_mount_that_hides_the_journal_is_undone_and_named(m1, point):
     result = await do(m1, script(m1, f'sleep 1; mount -t tmpfs none "${{TOP:?}}{point}"'))
     assert result.rc == 1 and f"mount at {point} hid" in result.log
     assert m1.box.journal()[-1][2] == "failed"
+
+
+@pytest.mark.parametrize(
+    ("point", "data", "ending", "is_undone"),
+    [
+        ("/var/lib/etcd", "member", "", True),
+        ("/var/lib/etcd", "member", "false", True),
+        ("/var/lib/etcd", "member", 'touch "$TOP/var/lib/etcd/member"', False),
+        ("/var/lib/etcd", "lost+found", "", False),
+        ("/var/lib/kubelet", "config.yaml", REBOOT, True),
+        ("/var/lib/containerd", "io.containerd.metadata.v1.bolt", "", True),
+        ("/var/lib/containerd", "io.containerd.metadata.v1.bolt", REBOOT, False),
+    ],
+    indirect=["point"],
+)
+async def test_a_mount_that_hides_data_in_use_is_undone_and_named(m1, restarts, point, data, ending, is_undone):
+    m1.file(f"{point}/{data}").mkdir(parents=True)
+    result = await do(m1, script(m1, f'mount -t tmpfs none "${{TOP:?}}{point}"; {ending}', ROOT))
+    assert (result.rc, f"mount at {point} hid" in result.log, m1.file(point).is_mount()) == (int(is_undone), is_undone, not is_undone)
+
+
+async def test_a_mount_that_would_hide_etcds_data_at_the_next_boot_is_named(m1, restarts):
+    m1.file("/var/lib/etcd/member").mkdir(parents=True)
+    result = await do(m1, script(m1, 'echo "LABEL=etcd /var/lib/etcd auto nofail" >"$TOP/etc/fstab"', ROOT))
+    assert result.rc == 1 and "the line for /var/lib/etcd" in result.log
+    await done(m1, script(m1, 'sed -i "s/^/#/" "$TOP/etc/fstab"', ROOT))
+
+
+async def test_a_former_fault_is_left_to_a_later_script_unless_a_reboot_comes_first(m1, restarts):
+    texts = ('touch "$TOP/etc/containerd/conf.d/bad.toml"', "true", REBOOT)
+    codes = [(await do(m1, replace(script(m1, text, ROOT), others_follow=True))).rc for text in texts]
+    assert (codes, restarts.exists()) == ([1, 0, 1], False)
+
+
+async def test_a_script_during_which_the_host_keeps_going_down_runs_only_after_an_edit(m1):
+    text = 'cp "$TOP/var/lib/sealcluster/unfinished-script" "$TOP/copy"'
+    await done(m1, script(m1, text))
+    line = m1.file("/copy").read_text().rpartition(" ")[0]
+    (m1.box.state / "unfinished-script").write_text("".join(f"{line} boot-{number}\n" for number in range(3)))
+    result = await do(m1, script(m1, text))
+    assert result.rc == 1 and "went down in 3 runs" in result.log
+    await done(m1, script(m1, "true"))

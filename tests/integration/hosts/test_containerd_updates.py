@@ -241,3 +241,20 @@ def test_spegels_mirror_outlasts_an_update_and_the_change_to_tls_and_the_former_
     assert list(tomllib.loads(host.file(default).read_text())["host"]) == ["http://127.0.0.1:30020", "https://sealos.hub:5003"]
     assert "http://" not in host.file(f"{CERTS}/sealos.hub:5000/hosts.toml").read_text()
     assert host.content().files == ()
+
+
+@pytest.mark.parametrize("host", [2], indirect=True)
+def test_a_check_that_has_run_out_of_time_is_repeated_in_the_next_minute(host):
+    host.run("echo 600.0 0 >/run/uptime && mount --bind /run/uptime /proc/uptime").check_returncode()
+    host.write(THEIRS, "version = 2\n")
+    host.write("/run/tools/timeout", "#!/bin/sh\nexit 124\n")
+    assert "cannot be checked" in host.observe().complaint
+    host.file("/run/tools/timeout").unlink()
+    assert "cannot be checked" in host.observe().complaint
+    host.write("/run/uptime", "660.0 0\n")
+    assert host.observe().complaint == ""
+
+
+def test_a_drop_in_that_would_move_the_socket_is_named(host):
+    host.write(THEIRS, 'version = 2\n[grpc]\naddress = "/run/other.sock"\n')
+    assert host.observe().complaint.startswith(f"{THEIRS}: with this file, the socket would be '/run/other.sock'")

@@ -7,6 +7,7 @@ import pytest
 from sealcluster.api.conditions import ConditionType
 from sim.simulate import cluster, simulate
 from sim.updates.common import MINUTE, Watch, images, push, versions
+from simulator import specs
 from simulator.model.catalog import rootfs
 from simulator.model.containerd import DROP_INS, HOSTS_TOML, ONLY_A_MIRROR, WITHOUT_CRI
 from simulator.model.machine import REBOOT_REQUIRED
@@ -97,3 +98,18 @@ def test_another_data_directory_is_refused_before_any_drain_and_another_spelling
         watch.stop()
 
     simulate(spec(), scenario)
+
+
+def test_a_faulty_drop_in_holds_the_reboot_after_a_task():
+    async def scenario(sim):
+        await sim.settled()
+        machine = sim.machine("w1")
+        machine.files.write(THEIRS, WITHOUT_CRI)
+        sim.submit(cluster(*HOSTS, rollout=specs.OS_UPDATES))
+        await refusal(sim, THEIRS)
+        assert machine.boots == 1
+        machine.files.remove(THEIRS)
+        await sim.settled()
+        assert machine.boots == 2
+
+    simulate(cluster(*HOSTS), scenario)

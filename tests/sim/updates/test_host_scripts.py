@@ -7,6 +7,7 @@ import pytest
 
 from sealcluster.api import APPROVE_ANNOTATION
 from sealcluster.core.facts import Disk, Owner
+from sealcluster.phases.steps.clean import clean_job
 from sealcluster.rules.preflight import deferred
 from sealcluster.rules.rollout.approval import plan_digest
 from sealcluster.status.warnings import warnings
@@ -23,7 +24,8 @@ FROM_SECRET = {"name": "licence", "hostSelector": GPU, "scriptFrom": {"secretKey
 
 
 def script(name, *commands, selector=GPU, **more):
-    return {"name": name, "hostSelector": selector, "script": "\n".join((*commands, f"echo {name} >> {LOG}")), **more}
+    selection = {"hostSelector": selector} if selector else {}
+    return {"name": name, **selection, "script": "\n".join((*commands, f"echo {name} >> {LOG}")), **more}
 
 
 def cluster(*scripts, hosts="m1 w1 w2", gpus="w1 w3", **more):
@@ -206,6 +208,8 @@ def test_a_new_host_whose_script_fails_gets_nothing_else_and_is_not_stuck(way_ou
         await problem(sim, "HostScriptFailed")
         await asyncio.sleep(60)
         assert set(sim.work()["w3"]) == {"claim", "host-script:driver"}
+        view = sim.last.view
+        assert [clean_job(view, view.hosts[name]).op.only_prepared for name in ("w1", "w3")] == [False, True]
         if way_out == "deletion":
             sim.submit(grown(script("driver", "false"), deletionPolicy="Reset"), deleting=True)
             await sim.until(released)
@@ -324,5 +328,34 @@ def test_a_new_operator_repeats_no_script_and_no_reboot(step):
         await restart(sim)
         await sim.settled()
         assert (ran(sim, "w3"), boots(sim, "w3")) == (["driver", "toolkit"], [2])
+
+    simulate(cluster(), scenario)
+
+
+def test_a_new_operator_does_not_go_past_a_failed_script():
+    async def scenario(sim):
+        await sim.settled()
+        hosts = "m1 w1 w2 w3"
+        await sim.apply(cluster(hosts=hosts))
+        seen = drains(sim)
+        scripts = (script("driver", "sleep 30", "false"), script("slow", "sleep 120", selector=None))
+        sim.submit(cluster(*scripts, hosts=hosts, gpus="w1", rollout={"maxUnavailable": 2}))
+        await problem(sim, "HostScriptFailed")
+        await asyncio.sleep(300)
+        await restart(sim)
+        await asyncio.sleep(120)
+        assert seen == ["m1", "w1", "w2"]
+
+    simulate(cluster(), scenario)
+
+
+def test_a_host_that_was_uncordoned_after_a_failure_is_drained_again():
+    async def scenario(sim):
+        await sim.settled()
+        sim.submit(cluster(script("driver", "false")))
+        await problem(sim, "HostScriptFailed")
+        sim.kube.nodes["w1"].unschedulable = False
+        await sim.apply(cluster(script("driver", REBOOT)))
+        assert (boots(sim, "w1"), sim.kube.nodes["w1"].unschedulable) == ([2], False)
 
     simulate(cluster(), scenario)

@@ -32,6 +32,7 @@ from sealcluster.core.ops import (
 )
 from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT, PULL_UNIT, REGISTRY_KEY, REGISTRY_LOGIN, REGISTRY_WRITERS
 from simulator.model import certificate_texts, configs, etc_hosts, foreign, kubeadm
+from simulator.model.containerd import complaint as containerd_complaint
 from simulator.model.content_ops import read_parts, unpack
 from simulator.model.etcd import EtcdRefused
 from simulator.model.etcd_ops import require_equal_voters
@@ -332,6 +333,8 @@ async def _reboot_later(run: Execution, boot_id: str) -> None:
     is_repair = run.job.step == "repair-reboot" and bool(run.machine.units.cures)
     if not is_repair and has_pods_that_could_leave(run):
         run.model.violate(f"{run.machine.name}: rebooted under its pods")
+    if said := containerd_complaint(run.machine):
+        run.model.violate(f"{run.machine.name}: rebooted in spite of {said}")
     run.model.reboot(run.machine)
 
 
@@ -388,6 +391,8 @@ async def clean_host(run: Execution, op: CleanHost) -> None:
     """Remove everything from the machine. The owner file goes last."""
     machine = run.machine
     await run.spend(0.2)
+    if op.only_prepared and machine.files.exists(f"{op.root}/scripts"):
+        run.model.violate(f"{machine.name}: its installation has begun, but its data directories are not cleaned")
     _end_cluster(run)
     await kubeadm.remove_etcd_member(run)
     await run.spend(0.2)

@@ -3,13 +3,13 @@
 import pytest
 
 from labkit.manifests import manifest
-from sealcluster.api import parse, validate
+from sealcluster.api import HostScript, parse, validate
 
 
 @pytest.mark.parametrize(
     ("more", "field"),
     [
-        ({"hostSelector": {"gpu": None}}, "hostSelector"),
+        ({"hostSelector": {}}, "hostSelector"),
         ({"hostSelector": {"gpu=yes": ""}}, "hostSelector[gpu=yes]"),
         ({"hostSelector": {"kubernetes.io/hostname": "w1"}}, "hostSelector[kubernetes.io/hostname]"),
         ({"env": {"MY-DISK": "/dev/sdb"}}, "env"),
@@ -18,3 +18,9 @@ from sealcluster.api import parse, validate
 def test_the_error_names_the_field(more, field):
     (error,) = validate(parse(manifest({"hostScripts": [{"name": "disk", "script": "true", **more}]})).spec)
     assert error.field.startswith(f"spec.hostScripts[0].{field}")
+
+
+@pytest.mark.parametrize("selector", [None, {"gpu": None}, {"pool": "compute", "disk": None}])
+def test_a_null_does_not_widen_the_selection(selector):
+    with pytest.raises(ValueError, match="hostSelector: "):
+        HostScript.model_validate({"name": "disk", "script": "true", "hostSelector": selector})

@@ -122,3 +122,9 @@ async def test_the_logins_of_the_settings_are_masked_but_cannot_be_guessed_lette
     assert mask(f"m1rror-w0rd t0ken-0nly pr0xy@w0rd {base64.b64encode(b'staff:pr0xy@w0rd').decode()}") == "*** *** *** ***"
     assert mask("pr0xy@w0r") == "pr0xy@w0r"
     assert mask.error(SealError("", output="r0xy@w0rd")).output == "r0xy@w0rd"
+
+
+@pytest.mark.parametrize("start", ["set -euxo pipefail", "set -e -x", "set -o xtrace"])
+def test_the_trace_of_a_script_from_a_secret_shows_no_argument(start):
+    mask = mask_of(f"{start}\npro attach 'c4nary-0ne'\nKEY=$(echo c4nary-tw0 | rev)")
+    assert mask.log("+ pro attach c4nary-0ne\n++ echo c4nary-tw0") == "+ pro attach ***\n++ echo ***"

@@ -210,9 +210,11 @@ class RunHostScript(Op):
     """As on record."""
     rootfs: str = ""
     """If set, containerd's configuration is checked against this root file system afterwards, and containerd restarts."""
+    others_follow: bool = False
+    """True if further host scripts are due. A fault that the configuration had before is then left to them."""
 
     def inputs(self) -> Inputs:
-        inputs = Inputs({"machine_id": self.machine_id, "rootfs": self.rootfs})
+        inputs = Inputs({"machine_id": self.machine_id, "rootfs": self.rootfs, "others_follow": "1" if self.others_follow else ""})
         return inputs.put("in/script", self.text + "\n").put("in/env", Exports(self.env))
 
 
@@ -327,6 +329,8 @@ class CleanHost(Op):
     """Host names whose lines in /etc/hosts are removed, even outside our block."""
     subnets: tuple[str, ...] = ()
     """Pod networks. Routes that a network plugin added to them are removed."""
+    only_prepared: bool = False
+    """True if nothing was installed. The data directories then stay, because a host script may have mounted somebody's disk there."""
 
     def inputs(self) -> Inputs:
         vip = self.env.get("defaultVIP", "")
@@ -335,6 +339,7 @@ class CleanHost(Op):
             "hosts_names": words(self.hosts_names),
             "vip_routes": word(vip) if vip else "",
             "subnets": words(self.subnets),
+            "only_prepared": "1" if self.only_prepared else "",
         }
         return Inputs(values).put_commands([f"bash {text}" for text in self.scripts], self.env)
 

@@ -11,6 +11,7 @@ from sealcluster.core.journal_steps import ROOTFS_PARTS_JOB
 from sealcluster.core.ops import Job, TryContainerd
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait, for_person
 from sealcluster.rules.distribute_rootfs import next_rootfs, parts_digest
 from sealcluster.rules.host_scripts import due_host_scripts
 from sealcluster.rules.image_drift import CUT_OFF, RESTORE_BY_HAND
@@ -37,6 +38,14 @@ def containerd_obstacles(view: ClusterView, host: HostView, phase: str) -> Itera
     # A change of the spec is not held, because it may be what corrects the file.
     elif found.breaks_at_restart and not spec_changed(view, host):
         yield Problem(Reason.DRIFT_FOUND, f"{host.name} is not rebooted: {found.complaint}", host.name, phase, found.remedy)
+
+
+def reason_not_to_reboot(host: HostView) -> Wait | None:
+    """Return the wait of a drained host whose task has left a faulty file, or has not corrected it."""
+    if host.facts is None or not host.facts.content.containerd.breaks_at_restart:
+        return None
+    found = host.facts.content.containerd
+    return for_person(f"a configuration with which containerd works ({found.complaint}; {found.remedy})", host.name)
 
 
 def _moved_data(view: ClusterView, host: HostView, found: ContainerdFacts, phase: str) -> Iterator[Problem]:

@@ -25,6 +25,7 @@ from sealcluster.rules.disruption import (
 from sealcluster.rules.distribute_registry import tree_ready
 from sealcluster.rules.etcd.snapshots import update_awaiting_snapshot
 from sealcluster.rules.etcd.versions import needed_patch, waiting_for_member_patch
+from sealcluster.rules.host_scripts import script_in_doubt
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.kept_images import is_getting_copy
 from sealcluster.rules.kubernetes_versions import next_intermediate
@@ -222,6 +223,8 @@ class UpdateQueue:
         for host in self._begun:
             if view.failing(host):
                 return waits.for_person(f"{host.name} to be repaired", host.name)
+            if script := script_in_doubt(view, host):
+                return waits.for_step(f"the host script {script.name} to succeed on {host.name}", "rollout", host.name)
         for host in view.desired:
             if running_job(host, JOIN_JOB):
                 return waits.for_time(f"{host.name} to join", host.name)

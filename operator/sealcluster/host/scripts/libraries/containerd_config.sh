@@ -50,8 +50,11 @@ remembered_complaint() {
 		"$containerd_folder"/conf.d/*.toml "$S"/image/config.* "$R/usr/bin/containerd" "$containerd_socket" "$R$1/scripts")
 	known='' complaint=''
 	[ ! -s "$record" ] || { read -r known && read -r complaint; } <"$record" || known=''
-	if [ "$known" != "$stamp" ]; then
+	minute=$((${uptime%.*} / 60))
+	if [ "$known" != "$stamp" ] && [ "$known" != "$stamp $minute" ]; then
 		complaint=$(containerd_complaint "$1" 8)
+		# The host may only have been busy, so a check without a verdict is repeated in the next minute.
+		case $complaint in *' cannot be checked'*) stamp="$stamp $minute" ;; esac
 		[ -d "${record%/*}" ] || mkdir -m 700 "${record%/*}"
 		printf '%s\n' "$stamp" "$complaint" >"$record"
 	fi

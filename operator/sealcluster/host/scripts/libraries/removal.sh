@@ -35,10 +35,14 @@ record_foreign_files() (
 		[ ! -d "$directory" ] || find "$directory/" -xdev ! -type d ! -type s
 	done | sed -E -e '\#^etc/kubernetes/pki/(etcd/|(ca|sa|front-proxy-[a-z]+|apiserver[a-z-]*)\.(crt|key|pub)$)#d' -e '\#^etc/kubernetes/.*encryption#d' \
 		-e '\#^var/lib/kubelet/(pki/|pods/|plugins|device-plugins/|[a-z_]*_state$|kubeadm-flags\.env$)#d' >"$S/foreign" || exit 1
-	# Too many to list, and their database would be shared with ours.
-	[ -z "$(find var/lib/containerd/ -mindepth 1 ! -name lost+found -print -quit 2>/dev/null)" ] || echo var/lib/containerd >>"$S/foreign" || exit 1
+	record_foreign_runtime_data || exit 1
 	directory_links >"$S/links" && sync "$S/foreign" "$S/links"
 )
+
+# Lists containerd's directory as a whole if it has files. They are too many to list, and their database would be shared with ours.
+record_foreign_runtime_data() {
+	[ -z "$(find "$R/var/lib/containerd/" -mindepth 1 ! -name lost+found -print -quit 2>/dev/null)" ] || echo var/lib/containerd >>"$S/foreign"
+}
 
 # Prints `<directory> <target>` for those that are links.
 directory_links() {

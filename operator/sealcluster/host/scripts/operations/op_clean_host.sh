@@ -1,6 +1,6 @@
 # Removes everything that SealCluster and Kubernetes left on the host. Steps continue after failures; the check at the end decides.
 # Uses: kubeadm removal network hosts ports fingerprint firewall timer shared_data
-# Inputs: root hosts_names vip_routes subnets in/commands in/env
+# Inputs: root hosts_names vip_routes subnets only_prepared in/commands in/env
 
 remove_timer
 # Stop other jobs: their results are no longer needed. Jobs refuse `systemctl stop`.
@@ -25,7 +25,11 @@ setting_names() {
 }
 note_proxy_mode
 setting_names >in/settings || printf 'the list of kernel settings is incomplete: %s\n' "$(disk_usage "$d")"
-reset_kubeadm
+if [ -n "$only_prepared" ]; then
+	cluster_directories=''
+else
+	reset_kubeadm
+fi
 
 # The image's clean script removes containerd's folders only if they are empty.
 cut -c 67- "$S/managed" 2>/dev/null | grep '^/etc/containerd/certs\.d/' | while read -r path; do
@@ -39,7 +43,7 @@ for unit in registry-pull.socket registry-pull.service; do
 	output=$(systemctl disable --now "$unit" 2>&1) || printf 'stopping %s: %s\n' "$unit" "$output"
 done
 
-save_foreign_files
+[ -n "$only_prepared" ] || save_foreign_files
 spare_shared_data
 number=0
 while [ -e "$d/in/commands/$number" ]; do
@@ -91,7 +95,7 @@ systemctl daemon-reload
 
 # Repeat what all clean scripts do, in case one failed half-way.
 unmount_below "$R/var/lib/kubelet"
-if ! systemctl is-active -q containerd.service; then
+if [ -z "$only_prepared" ] && ! systemctl is-active -q containerd.service; then
 	unmount_below "$R/run/containerd"
 	remove_tree "$R/var/lib/containerd"
 	remove_tree "$R/run/containerd"
@@ -162,7 +166,7 @@ esac
 rmdir "$R/var/lib/sealos/data" "$R/var/lib/sealos" 2>/dev/null
 cd "$d" || exit 1
 
-for path in /etc/kubernetes /etc/cni /var/lib/etcd /var/lib/kubelet /var/log/pods /run/calico /run/cilium "$root"; do
+[ -n "$only_prepared" ] || for path in /etc/kubernetes /etc/cni /var/lib/etcd /var/lib/kubelet /var/log/pods /run/calico /run/cilium "$root"; do
 	removed "$R$path" || { [ -L "$R$path" ] && ! behind_our_link "${path#/}"; } || report_leftover "$path"
 done
 report_network_leftovers

@@ -1,6 +1,6 @@
 # Runs a script of the user. With a `rootfs`, containerd then gets the configuration that the script has left, unless that is unfit.
-# Uses: blame containerd_config
-# Inputs: machine_id rootfs in/script in/env
+# Uses: blame containerd_config removal
+# Inputs: machine_id rootfs others_follow in/script in/env
 
 # identify <directory>: prints what changes when something is mounted on it.
 identify() {
@@ -14,12 +14,63 @@ uncover() {
 	umount -l "$1"
 }
 
+# Prints the data directories in which the cluster's data can be seen.
+visible_data() {
+	for path in /var/lib/etcd/member /var/lib/kubelet/config.yaml /var/lib/containerd/io.containerd.metadata.v1.bolt; do
+		[ ! -e "$R$path" ] || printf '%s\n' "${path%/*}"
+	done
+}
+
+# uncover_data <directory>...: takes back the mounts that hide the data in them. Running processes keep the former directory, so
+# the host would look healthy until its next boot, and the rollout would do the same to all others.
+uncover_data() {
+	for directory; do
+		# After a reboot, containerd can do without its data.
+		if [ "$directory" = /var/lib/containerd ] && [ -e "$R/run/sealcluster-reboot" ]; then continue; fi
+		if visible_data | grep -q -x -F "$directory"; then continue; fi
+		mount=$(top_mount "$directory")
+		[ -n "$mount" ] && ! grep -q -x -F -e "$mount" in/mounts || continue
+		covered="$covered $directory"
+		umount -l "$R$directory"
+	done
+}
+
+# top_mount <directory>: prints the kernel's line for the last mount on it.
+top_mount() {
+	point=$(escaped_path "$R$1") awk '$5 == ENVIRON["point"] { last = $0 } END { print last }' /proc/self/mountinfo
+}
+
+# is_mounted_at_next_boot <directory>: succeeds if /etc/fstab has a mount for it that is not in force yet.
+is_mounted_at_next_boot() {
+	[ -z "$(top_mount "$1")" ] && grep -s -E "^[[:space:]]*[^#[:space:]]+[[:space:]]+$1/?[[:space:]]" "$R/etc/fstab" | grep -q -v -w noauto
+}
+
+# A script that reboots the host never ends, and would be repeated for ever. So the boots in which it has begun are counted.
+refuse_endless_reboots() {
+	version=$(cat in/script in/env | sha256sum)
+	read -r boot </proc/sys/kernel/random/boot_id
+	boots=$(grep -s -F -e "$version" "$unfinished" | grep -v -F -e "$boot" | sort -u | grep -c .)
+	if [ "$boots" -ge 3 ]; then
+		rc=1
+		fail "error: the host went down in $boots runs of this script; instead of rebooting, let it touch /run/sealcluster-reboot. To run it unchanged, delete ${unfinished#"$R"}"
+	fi
+	printf '%s %s\n' "$version" "$boot" >>"$unfinished" && sync "$unfinished" || fail "writing $unfinished failed: $(disk_usage "$S")"
+}
+
 # The script may format disks, and the host was observed a while ago.
 found=''
 read -r found <"$R/etc/machine-id"
 [ "$found" = "$machine_id" ] || fail "the script has not run: this machine has the ID $found, and the one that was claimed has $machine_id" 77
 
 mkdir -p "$R/root" || fail "preparing /root: mkdir failed"
+unfinished=$S/unfinished-script
+refuse_endless_reboots
+data='' former_complaint=''
+if [ -n "$rootfs" ]; then
+	data=$(visible_data)
+	cat /proc/self/mountinfo >in/mounts || fail "listing the mounts failed: $(disk_usage "$d")"
+	[ -z "$others_follow" ] || former_complaint=$(containerd_complaint "$rootfs")
+fi
 var=$(identify "$R/var") var_lib=$(identify "$R/var/lib") ours=$(identify "$S") covered=''
 in_env "$d/in/script" "$R/root"
 rc=$?
@@ -31,14 +82,32 @@ if [ "$(identify "$S")" != "$ours" ]; then
 	rc=1
 	fail "error: the script's mount at $covered hid SealCluster's files and was undone; remove it from /etc/fstab too, and mount the disk at /var/lib/containerd, /var/lib/kubelet or /var/lib/etcd"
 fi
+rm -f "$unfinished"
+# shellcheck disable=SC2086 # the directories are words
+uncover_data $data
+if [ -n "$covered" ]; then
+	rc=1
+	fail "error: the script's mount at$covered hid data that are in use, and was undone; remove it from /etc/fstab too. To get the disk, remove the host and add it again"
+fi
+# A disk that the script has mounted may have somebody's files, which a removal must spare like those at the claim.
+unit_exists containerd.service || record_foreign_runtime_data || fail "writing $S/foreign failed: $(disk_usage "$S")"
 [ "$rc" = 0 ] || exit "$rc"
 # The journal is about to say that the script has run, so the settings that it wrote must survive a power cut.
-timeout 60 sync -f "$R/etc" || printf 'flushing /etc to disk has not ended\n'
+sync -f "$R/etc" || fail "flushing /etc to disk failed"
 
 [ -n "$rootfs" ] && unit_exists containerd.service || exit 0
 rc=1 # what fails from here on follows from the script
+for directory in /var /var/lib /var/lib/sealcluster $data; do
+	if [ "$directory" != /var/lib/containerd ] && is_mounted_at_next_boot "$directory"; then
+		fail "error: at the next boot, the line for $directory in /etc/fstab would hide data that are in use; remove it there and from the script"
+	fi
+done
 complaint=$(containerd_complaint "$rootfs")
-[ -z "$complaint" ] || fail "error: $complaint"
+if [ -n "$complaint" ]; then
+	# A later script may be the one that corrects the file, but a reboot would come before it.
+	[ "$complaint" = "$former_complaint" ] && [ ! -e "$R/run/sealcluster-reboot" ] || fail "error: $complaint"
+	exit 0
+fi
 [ ! -e "$R/run/sealcluster-reboot" ] || exit 0
 systemctl daemon-reload && systemctl restart containerd.service ||
 	fail "error: containerd does not start after the script: $(journalctl -u containerd.service -n 8 --no-pager -o cat)"

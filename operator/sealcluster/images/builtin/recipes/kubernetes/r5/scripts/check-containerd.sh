@@ -15,6 +15,7 @@ essentials() {
   tr -d "\"' " | awk -F= '
     /^\[/ { section = $0 }
     $1 == "disabled_plugins" && $2 ~ /[[.,]cri[].,]/ { disabled = 1 }
+    $1 == "address" && section ~ /^\[(plugins\.io\.containerd\.server\.v1\.)?grpc\]$/ && $2 != "" { socket = $2 }
     section !~ /^\[plugins\.io\.containerd\.(grpc\.v1\.cri|cri\.v1\.)/ { next }
     $1 == "sandbox_image" || ($1 == "sandbox" && section ~ /pinned_images/) { pause = $2 }
     $1 == "config_path" && section ~ /\.registry\]$/ { registries = $2; sub(/:.*/, "", registries) }
@@ -32,6 +33,7 @@ essentials() {
       if (type[chosen] != "io.containerd.runc.v2") chosen = "runc"
       print "CRI=" (disabled || pause == "" ? "off" : "on")
       print "SystemdCgroup of the default runtime=" (systemd[chosen] == "true" ? "true" : "false")
+      print "the socket=" socket
       print "the pause image=" pause
       print "config_path of the registries=" registries
       print "registry.mirrors or TLS settings beside config_path=" (mirrors && registries != "" ? "set" : "none")
