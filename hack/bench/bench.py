@@ -16,7 +16,7 @@ import sys
 import time
 import urllib.request
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -87,13 +87,24 @@ class Setup:
         with subprocess.Popen(
             [binary("kubectl"), "--kubeconfig", self.management.kubeconfig, *ready], stdout=subprocess.DEVNULL
         ) as waiting:
-            while waiting.poll() is None and self.process.poll() is None:
-                time.sleep(0.02)
+            while waiting.poll() is None and self.process.poll() is None and not self._stall():
+                with suppress(subprocess.TimeoutExpired):
+                    waiting.wait(5)
             waiting.kill()
         if self.process.poll() is not None or waiting.returncode != 0:
-            what = "the cluster is not Ready" if self.process.poll() is None else f"the operator has ended with {self.process.returncode}"
+            what = (
+                (self._stall() or "the cluster is not Ready")
+                if self.process.poll() is None
+                else f"the operator has ended with {self.process.returncode}"
+            )
             raise SystemExit(f"{what}; its log ends with:\n{(self.home / 'operator.log').read_text(errors='replace')[-4000:]}")
         return time.monotonic() - started
+
+    def _stall(self) -> str:
+        """Returns why the SealCluster is stalled, or an empty text."""
+        _, body = self.management.get("/apis/sealcluster.io/v1alpha1/namespaces/default/sealclusters/ha", timeout=60)
+        conditions = json.loads(body).get("status", {}).get("conditions", ())
+        return "".join(each["message"] for each in conditions if (each["type"], each["status"]) == ("Stalled", "True"))
 
 
 @contextmanager
@@ -212,6 +223,7 @@ def _operator(management: plane.Plane, registry: Registry, home: Path, contender
 
 def _document(lab: Lab, registry: Registry, masters: int, workers: int, version: str) -> dict[str, Any]:
     document: dict[str, Any] = yaml.safe_load((ROOT / "examples" / "ha.yaml").read_text())
+    del document["spec"]["rollout"]  # it only concerns removals, and the last release lacks one of its fields
     rows = [(n, "control-plane") for n in names(masters, workers)[0]] + [(n, "worker") for n in names(masters, workers)[1]]
     document["spec"]["hosts"] = [{"name": n, "address": lab.machines[n].address, "roles": [role]} for n, role in rows]
     document["spec"]["images"] = image_entries(registry, version)
