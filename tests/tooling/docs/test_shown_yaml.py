@@ -17,6 +17,7 @@ OTHERS = {
     "argoproj.io/v1alpha1": {"Application", "ApplicationSet", "AppProject"},
     "batch/v1": {"Job", "CronJob"},
     "cert-manager.io/v1": {"ClusterIssuer"},
+    "node.k8s.io/v1": {"RuntimeClass"},
     "external-secrets.io/v1": {"ExternalSecret"},
     "scheduling.k8s.io/v1": {"PriorityClass"},
     "kustomize.toolkit.fluxcd.io/v1": {"Kustomization"},

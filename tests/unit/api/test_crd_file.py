@@ -128,7 +128,7 @@ def test_no_field_of_the_spec_asks_for_a_secret() -> None:
 
 def test_lists_with_named_entries_are_keyed() -> None:
     keys = {path: node["x-kubernetes-list-map-keys"] for path, node in NODES.items() if node.get("x-kubernetes-list-type") == "map"}
-    assert keys == {".spec.hosts": ["name"], ".status.conditions": ["type"]}
+    assert keys == {".spec.hosts": ["name"], ".spec.hostScripts": ["name"], ".status.conditions": ["type"]}
     assert NODES[".spec.hosts"]["maxItems"] == MAX_HOSTS
     assert NODES[".status.hosts"]["x-kubernetes-list-type"] == "atomic"
     assert NODES[".status.conditions"]["maxItems"] >= len(ConditionType)
