@@ -31,7 +31,10 @@ def here(mirror, module_site):
 
 def test_one_command_makes_it_ready(here, mirror):
     first, second = (machine.address for machine in here.lab.machines.values())
-    hosts = ["--masters", first, "--nodes", second, "--config-file", str(ROOT / "hack/lab/kubeadm.yaml")]
+    settings = here.folder / "kubeadm.yaml"
+    # This kubelet accepts cgroup v1 unasked, and has no field for it.
+    settings.write_text((ROOT / "hack/lab/kubeadm.yaml").read_text().replace("failCgroupV1: false", ""))
+    hosts = ["--masters", first, "--nodes", second, "--config-file", str(settings)]
     here.cli("run", f"kubernetes:{VERSION}", *hosts, "--mirror", mirror.url, "--timeout", "6m", *here.flags())
     cluster = Cluster(here.kubeconfig("default"))
     assert cluster.ready_nodes() == set(NODES)
