@@ -105,7 +105,7 @@ class JoinControlPlane(Phase):
                     watch = (changing,)
                 elif not view.backing_off(self.key(host.name, JOIN)):
                     first = host.name
-            elif kind is JOIN and first in finishing and first != host.name:
+            elif kind is JOIN and first in finishing:
                 watch = finishing  # whatever else it waits for, it cannot begin before that vote
             yield self._action(view, host, kind, waiting_for, watch)
 
