@@ -5,6 +5,7 @@ from dataclasses import replace
 from functools import lru_cache
 
 from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION, ROTATE_ALL_KEYS_ANNOTATION
+from sealcluster.core.activities import Activity
 from sealcluster.core.authorities import AUTHORITY_PATHS, certificates, in_use, replaced, rotating, without_former
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
@@ -92,7 +93,7 @@ def request_config(view: ClusterView, host: HostView) -> bytes:
 
 def creates_ecdsa_keys(view: ClusterView, host: HostView) -> bool:
     """Return whether the host's new keys are P-256 keys, which take no time to create. Clusters of earlier releases keep RSA."""
-    is_new_cluster = not view.initialized and not view.state.rebuild
+    is_new_cluster = not view.initialized and Activity.REBUILD not in view.activities
     return (is_new_cluster or view.state.ecdsa_keys) and allows_ecdsa_keys(_request_inputs(view, host))
 
 
