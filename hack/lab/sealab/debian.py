@@ -70,7 +70,7 @@ def foreign(packages: Sequence[str], arch: str) -> Path:
 
 def containerd_17(arch: str = "amd64") -> Path:
     """Returns the folder with containerd 1.7, its shim and ctr. They are Debian 13's, and also run with Debian 12's C library."""
-    return _of_debian_13("containerd", arch) / "usr/bin"
+    return _cached(f"upstream-paths-{arch}", ["containerd"], lambda _, target: _copy_containerd(target, arch))
 
 
 def crun_repository() -> Path:
@@ -142,6 +142,13 @@ def _index(pinned: dict[str, str], target: Path) -> None:
 
 def _of_debian_13(package: str, arch: str) -> Path:
     return _cached(f"trixie-{arch}", [package], partial(_extract, suite="trixie", arch=arch))
+
+
+def _copy_containerd(target: Path, arch: str) -> None:
+    """Copies Debian 13's containerd, and gives it upstream's default folder for CNI plugins back. Both paths have the same length."""
+    shutil.copytree(_of_debian_13("containerd", arch) / "usr/bin", target, symlinks=True)
+    program = target / "containerd"
+    program.write_bytes(program.read_bytes().replace(b"/usr/lib/cni", b"/opt/cni/bin"))
 
 
 def _repack_crun(target: Path) -> None:
