@@ -14,14 +14,16 @@ from sshkit.machine import OURS, job
 from sshkit.sandbox import alive, fill, small_disk
 
 
-async def test_a_torn_journal_line_does_not_hurt_the_next_one(m1):
+@pytest.mark.parametrize("torn", ["j1 17 started sec", "\0" * 40], ids=["cut", "zeros"])
+async def test_a_torn_journal_line_does_not_hurt_the_next_one(m1, torn):
     await m1.port().run(job(m1.shell("true"), "first"), 1, OURS)
     with (m1.box.state / "journal").open("a") as journal:
-        journal.write("j1 17 started sec")
+        journal.write(torn)
     await m1.port().run(job(m1.shell("true"), "second"), 1, OURS)
     facts = await m1.port().facts(FactsQuery())
     assert facts.done("first")
     assert facts.done("second")
+    assert [(words[0], words[2]) for words in m1.box.journal()[-2:]] == [("j1", "started"), ("j1", "done")]
 
 
 async def test_a_crash_between_staging_and_journal_leaves_nothing_started(m1):

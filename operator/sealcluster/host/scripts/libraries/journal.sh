@@ -37,7 +37,8 @@ append() {
 	read_back=''
 	# shellcheck disable=SC2094 # `read` goes on where `tail` has stopped, and so gets what was appended
 	{
-		[ -z "$(exec tail -c 1)" ] || printf '\n' >>"$S/journal" || return 1
+		# An entry ends with a dot and a line feed. The last byte alone tells nothing: a power loss may leave zeros, which the shell drops.
+		[ ! -s "$S/journal" ] || [ "$(exec tail -c 2)" = . ] || printf '\n' >>"$S/journal" || return 1
 		printf '%s\n' "$1" >>"$S/journal" || return 1
 		while IFS= read -r journal_line; do read_back=$journal_line; done
 	} <"$S/journal"
