@@ -113,6 +113,8 @@ class JobAttempt:
             own.inputs.include(place, self._step_files(layout, earlier, f"{directory}/{place}"))
             own.inputs.put(f"{place}/start", program("earlier_step", {**self._journal_values(layout, earlier), "place": place}))
             script += f"/bin/sh {place}/start || exit\n"
+        if job.preceded_by:  # `logs --step` finds the job by these too
+            own.inputs.put("earlier-steps", "".join(f"{earlier.step}\n" for earlier in job.preceded_by))
         values = {**self._journal_values(layout, job), "d": directory, "PATH": layout.path, "N": nonce()}
         script += assemble(values, "env", *SHARED) + ". ./in/vars\n" + assemble({}, *own.scripts)
         return own.inputs.put("run", script)

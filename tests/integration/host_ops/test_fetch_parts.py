@@ -4,6 +4,7 @@ import contextlib
 import hashlib
 import os
 import shutil
+import subprocess
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -11,6 +12,7 @@ from typing import ClassVar
 
 import pytest
 
+from sealcluster.cli.hosts.job_log_scripts import show_script
 from sealcluster.core.ops import FetchParts, File, InstallRootfs, PutFiles
 from sealcluster.core.ports import FactsQuery
 from sshkit.machine import OURS, job
@@ -129,6 +131,10 @@ async def test_parts_come_straight_from_the_server(m1, server, tmp_path):
     assert Distribution.seen == []
 
 
+def logs_of_step(m1, step):
+    return subprocess.check_output(["sh", "-c", show_script(10, 10, step, str(m1.box.state / "jobs"))], text=True)
+
+
 async def test_one_job_downloads_and_installs_and_journals_each_step(m1, server):
     digest = part(m1, {"bin/a": b"a"})
     stored = m1.box.state / "store" / digest
@@ -144,6 +150,8 @@ async def test_one_job_downloads_and_installs_and_journals_each_step(m1, server)
     assert (result.rc, result.output, "404" in result.log) == (1, "fetch\n", True)
     assert (await states())[-2:] == ["fetch failed", "files failed"]
     assert not m1.file(ROOT).exists()
+    assert "404" in logs_of_step(m1, "fetch")
+    assert logs_of_step(m1, "other") == ""
 
     server.RequestHandlerClass.blobs = {digest: content}
     result = await m1.port_.run(merged, 2, OURS)

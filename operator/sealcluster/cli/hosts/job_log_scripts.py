@@ -30,7 +30,7 @@ cd {root} 2>/dev/null || {{ echo 'no job has run on this host'; exit 0; }}
 for d in $(ls -tr | tail -n {jobs}); do
 	[ -f "$d/id" ] || continue
 	read -r step digest attempt <"$d/id"
-	[ -z {step} ] || [ "$step" = {step} ] || continue
+	[ -z {step} ] || [ "$step" = {step} ] || grep -q -s -x -F -e {step} "$d/earlier-steps" || continue
 	echo "== $step, attempt $attempt: $(state "$d")"
 	tail -n {lines} "$d/log" 2>/dev/null | awk 1 # adds a missing newline at the end
 	if [ -s "$d/unit.log" ]; then
