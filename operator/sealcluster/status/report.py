@@ -471,9 +471,11 @@ def _pressure(view: ClusterView, hosts: Sequence[HostView]) -> str:
 
 
 def _why_unready(view: ClusterView, names: Sequence[str]) -> str:
-    """Return what the first of these Nodes says about itself; empty if none says anything."""
+    """Return what the first of these Nodes says about itself, and why the pod network's agent fails if it does on one of them."""
     nodes = (view.cluster.nodes[name] for name in names if name in view.cluster.nodes)
-    return next((f"Node {node.name}: {node.why_unready}" for node in nodes if node.why_unready), "")
+    own_words = next((f"Node {node.name}: {node.why_unready}" for node in nodes if node.why_unready), "")
+    lacks_agent = not set(names).isdisjoint(view.network.without_agent)  # such a Node only says that it has no CNI configuration
+    return "; ".join(filter(None, (own_words, view.network.fault if lacks_agent else "")))
 
 
 def _network(view: ClusterView) -> ConditionValue:

@@ -320,3 +320,17 @@ def test_joins_rely_on_the_pod_network_only_if_it_installs_its_configuration_las
 
     monkeypatch.setattr(join, "KubeadmJoin", recorded_join)
     simulate(cluster("m1", "m2", "w1", images=images(ref)), scenario)
+
+
+@pytest.mark.parametrize("failing", ["m1", "w1"])
+def test_ready_names_the_crash_of_an_agent_that_keeps_its_node_from_being_ready(failing):
+    async def scenario(sim):
+        pods(sim).installs_config_last = True
+        pods(sim).crashing_agents[failing] = "no vxlan"
+        await asyncio.sleep(900)
+        assert not sim.kube.nodes[failing].ready
+        assert f"on {failing} keeps crashing (exit code 1): no vxlan" in sim.last.conditions[ConditionType.READY].message
+        pods(sim).crashing_agents.clear()
+        await sim.settled()
+
+    simulate(cluster("m1", "w1", images=images()), scenario)

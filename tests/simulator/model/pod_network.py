@@ -60,6 +60,8 @@ class PodNetwork:
     """Machines whose firewall keeps pods from the machine's own ports. Pods reach each other all the same."""
     crashing_agents: dict[str, str] = field(default_factory=dict)
     """The last line of each agent that crashes."""
+    installs_config_last: bool = False
+    """True if a Node gets its CNI configuration only from an agent that has started, as with Flannel's recipe 4."""
     broken_proxies: set[str] = field(default_factory=set)
     """Machines whose kube-proxy runs but has written no rules."""
     not_forwarding: set[str] = field(default_factory=set)
@@ -108,6 +110,10 @@ class PodNetwork:
             return
         self.agents[machine.name] = Agent(life, now + self.timing.sample("pod-network", machine.name))
         node.tunnel_address = "".join(machine.node_ips[:1]) or machine.address
+
+    def withholds_config(self, node: ModelNode) -> bool:
+        """Return True if the Node cannot be Ready, because no agent has ever started for it."""
+        return self.installs_config_last and not node.tunnel_address
 
     def restart_agent(self, machine: Machine) -> None:
         """End the agent. The kubelet starts the next one."""
