@@ -334,3 +334,25 @@ def test_ready_names_the_crash_of_an_agent_that_keeps_its_node_from_being_ready(
         await sim.settled()
 
     simulate(cluster("m1", "w1", images=images()), scenario)
+
+
+@pytest.mark.parametrize("failing", [("m1", "w1"), ("w1",)])
+def test_a_host_script_reaches_the_nodes_that_flannel_keeps_from_being_ready(failing):
+    def submit(sim, script):
+        sim.submit(cluster("m1", "w1", images=images(), hostScripts=[{"name": "vxlan", "script": script}]))
+
+    async def scenario(sim):
+        pods(sim).installs_config_last = True
+        pods(sim).crashing_agents.update(dict.fromkeys(failing, "no vxlan"))
+        await alarm(sim, 600)
+        submit(sim, "true")
+        await asyncio.sleep(200)
+        assert "host-script:vxlan" in sim.work()[failing[0]], sim.why()
+        submit(sim, "true again")  # the first one has not helped
+        for name in failing:
+            await asyncio.sleep(200)
+            assert "host-script:vxlan" in sim.work().get(name, ()), sim.why()
+            del pods(sim).crashing_agents[name]
+        await sim.settled()
+
+    simulate(cluster("m1", "w1", images=images()), scenario)

@@ -300,7 +300,8 @@ class ControlPlanes:
                 machine.connect_pods(node.pod_subnet)
                 self.pod_network.start_agent(machine, node, kube, now)
         node.stale = not beats and now - node.seen_at > NODE_GRACE
-        has_cni_config = kube.cni and not self.pod_network.withholds_config(node)
+        node.awaits_agent = self.pod_network.withholds_config(node)
+        has_cni_config = kube.cni and not node.awaits_agent
         if node.stale or (beats and not has_cni_config):
             node.ready, node.healthy_since = False, None
         elif beats and node.healthy_since is None:

@@ -27,6 +27,8 @@ class ModelNode:
     control_plane: bool
     pod_subnet: str = ""
     arch: str = "amd64"
+    awaits_agent: bool = False
+    """True while the pod network's agent withholds the CNI configuration."""
     tunnel_address: str = ""
     """Where the other hosts send the traffic for its pods. Its agent of the pod network writes it when it starts."""
     boot_id: str = ""

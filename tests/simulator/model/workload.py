@@ -380,5 +380,11 @@ def _facts(node: ModelNode) -> NodeFacts:
         our_taints=node.our_taints,
         pressure=node.pressure,
         stale=node.stale,
-        why_unready="Kubelet stopped posting node status." if node.stale else "",
+        why_unready=_why_unready(node),
     )
+
+
+def _why_unready(node: ModelNode) -> str:
+    if node.stale:
+        return "Kubelet stopped posting node status."
+    return "container runtime network not ready: cni plugin not initialized" if node.awaits_agent else ""

@@ -38,6 +38,8 @@ from sealcluster.rules.rollout.progress import begins_with_drain, earlier_update
 from sealcluster.rules.rollout.removed_apis import must_ask_api_servers
 
 RECONNECT_JOB = "reconnect"
+NO_NETWORK = "container runtime network not ready"
+"""How a kubelet's message begins if it has no other complaint. It puts several in brackets."""
 
 UpdateOrder = tuple[bool, bool, tuple[int, ...], bool, bool]
 """The sort key that `update_order` returns."""
@@ -262,7 +264,8 @@ class UpdateQueue:
         for host in view.desired:
             if not view.joined(host) or host.set_aside or host.name in exempt:
                 continue
-            if host.facts is None or not view.has_ready_node(host):
+            has_sound_node = view.has_ready_node(host) or _lacks_only_flannel(view, host)
+            if host.facts is None or not has_sound_node:
                 unhealthy.append(host.name)
         return unhealthy
 
@@ -279,6 +282,16 @@ class UpdateQueue:
         for host in self._queue:
             unavailable.pop(host.name, None)
         return unavailable
+
+
+def _lacks_only_flannel(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host's Node is not Ready only because the built-in Flannel keeps failing there.
+
+    That is a fault of the network, which an update may fix. So `reason_to_await_network` decides.
+    """
+    node, network = view.node(host), view.network
+    has_failing_agent = network.built_in and bool(network.faults) and host.name in network.without_agent
+    return has_failing_agent and node is not None and node.why_unready.startswith(NO_NETWORK)
 
 
 def _awaits_drain_for_removal(view: ClusterView, host: HostView) -> bool:
