@@ -331,6 +331,8 @@ def test_an_upgrade_replaces_kube_proxy_while_a_host_is_off():
     async def scenario(sim):
         await ask(sim, "off:w1")
         await sim.apply(specs.upgraded(TWO_MAY_BE_AWAY))
+        await asyncio.sleep(10)  # the last worker replaces its pod when its restarted kubelet reaches the API
+        sim.model.control_planes.sync_nodes(sim.kube, sim.model.now())
         assert {name for name, pod in sim.kube.proxy_set.pods.items() if pod.revision} == {"m1", "w2"}
 
     with_proofs(TWO_MAY_BE_AWAY, scenario)
