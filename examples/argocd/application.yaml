@@ -7,7 +7,7 @@ metadata:
   name: cluster-demo
   namespace: argocd
   annotations:
-    # Without the first option, the CRD's defaults keep the Application OutOfSync. Without the second, it overlooks what a commit removes.
+    # Without the first option, the CRD's defaults keep the Application OutOfSync. Without the second, it overlooks the removal of a field with a default.
     argocd.argoproj.io/compare-options: ServerSideDiff=true,IncludeMutationWebhook=true
   # With this finalizer, deleting the Application also deletes the SealCluster, after the confirmation (Delete=confirm).
   finalizers: [resources-finalizer.argocd.argoproj.io]

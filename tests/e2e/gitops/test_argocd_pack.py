@@ -235,11 +235,18 @@ def test_specs_with_every_field_stay_synced_and_what_a_commit_removes_goes(desk)
     desk.looked_again()
     assert (desk.state()["sync"], operation("cluster-demo")["startedAt"]) == ("Synced", began)
 
-    for spec in specs.values():
-        del spec["hosts"][1], spec["registries"], spec["deletionPolicy"]
-    revision = commit("only removals")
-    until_synced("cluster-demo", revision)
-    assert stored("clusters") == {(1, False, "Retain")}
+    # One at a time, because any difference that Argo CD notices makes it apply all others too.
+    removals = {
+        (1, True, "Reset"): lambda spec: spec["hosts"].pop(),
+        (1, False, "Reset"): lambda spec: spec.pop("registries"),
+        (1, False, "Retain"): lambda spec: spec.pop("deletionPolicy"),
+    }
+    for left, remove in removals.items():
+        for spec in specs.values():
+            remove(spec)
+        revision = commit("only a removal")
+        until_synced("cluster-demo", revision)
+        assert stored("clusters") == {left}
+        until_synced("first-option", revision)
+    assert stored("first-option") == {(1, False, "Reset")}, "this Argo CD notices a return to a default without IncludeMutationWebhook"
     assert desk.seen("sealcluster", "full-0", "clusters")["spec"]["paused"] is True
-    until_synced("first-option", revision)
-    assert stored("first-option") == {(2, True, "Reset")}, "this Argo CD notices removals without IncludeMutationWebhook"
