@@ -290,6 +290,8 @@ def leftovers_problem(view: ClusterView, host: HostView, phase: str) -> Problem 
         return None
     if host.facts.owner is not None or replaced(host):  # what is there now belongs to a cluster or to another machine
         return None
+    if host.entry is not None and host.entry.preparing:  # it never joined, so these are files that a host script has brought
+        return None
     left = ", ".join(host.facts.leftovers[:5])
     remedy = "remove what is named; the host is then released"
     return Problem(Reason.HOST_NOT_CLEAN, f"{host.name} is not clean: {left}", host.name, phase, remedy)

@@ -14,7 +14,7 @@ from sealcluster.status.warnings import warnings
 from sim.simulate import NUMBERS, job_runs, rows, simulate
 from sim.updates.test_operating_system import boots, drains
 from simulator import specs
-from simulator.model.machine import KUBELET_CONF, REBOOT_REQUEST, Machine
+from simulator.model.machine import ETCD_DATA, KUBELET_CONF, REBOOT_REQUEST, Machine
 from simulator.simulation import released
 
 LOG = "/var/log/scripts"
@@ -357,5 +357,17 @@ def test_a_host_that_was_uncordoned_after_a_failure_is_drained_again():
         sim.kube.nodes["w1"].unschedulable = False
         await sim.apply(cluster(script("driver", REBOOT)))
         assert (boots(sim, "w1"), sim.kube.nodes["w1"].unschedulable) == ([2], False)
+
+    simulate(cluster(), scenario)
+
+
+def test_a_host_that_never_joined_is_released_with_the_data_on_its_disk():
+    async def scenario(sim):
+        await sim.settled()
+        sim.submit(grown(script("disk", "false")))
+        await problem(sim, "HostScriptFailed")
+        sim.machine("w3").files.write(ETCD_DATA, b"somebody's")
+        await sim.apply(cluster(), 300)
+        assert sim.clean("w3") == [f"w3: {ETCD_DATA}"]
 
     simulate(cluster(), scenario)

@@ -393,10 +393,12 @@ async def clean_host(run: Execution, op: CleanHost) -> None:
     await run.spend(0.2)
     if op.only_prepared and machine.files.exists(f"{op.root}/scripts"):
         run.model.violate(f"{machine.name}: its installation has begun, but its data directories are not cleaned")
-    _end_cluster(run)
-    await kubeadm.remove_etcd_member(run)
+    if not op.only_prepared:
+        _end_cluster(run)
+        await kubeadm.remove_etcd_member(run)
     await run.spend(0.2)
-    kubeadm.delete_cluster_data(run)
+    if not op.only_prepared:
+        kubeadm.delete_cluster_data(run)
     for text in op.scripts:
         name = text.split()[0].removeprefix("./")
         if machine.files.exists(f"{op.root}/scripts/{name}"):
