@@ -152,7 +152,6 @@ class InitControlPlane(Phase):
             hardened=view.state.hardened,
             snapshot=snapshot_digest,
             member=(host.name, f"https://{host.node_ip}:2380"),
-            version=view.version,
             patches=patches_directory(inputs, init=True),
             kubelet=kubelet_patches(view, host),
             etcd_image=etcd_image,

@@ -85,9 +85,6 @@ class PullContainerImages(Phase):
 def _pull_job(view: ClusterView, host: HostView) -> Job:
     """Return the job that pulls the host's container images. It first imports the layers that came from other hosts."""
     op = pull_op(view, host)
-    runs_init = not view.initialized and view.init_host is not None and view.init_host.name == host.name
-    if runs_init:
-        op = replace(op, role="first")  # it pulls the add-ons while it waits for its control plane
     etcd_image = "" if view.joined(host) else image_of_new_member(view, host)
     if etcd_image:
         op = replace(op, images=(*op.images, etcd_image))

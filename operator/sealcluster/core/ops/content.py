@@ -224,7 +224,7 @@ class PullImages(Op):
     root: str
     version: str
     role: str
-    """``control-plane``: all images of kubeadm; ``first``: all but those of the add-ons; ``worker``: only kube-proxy and pause."""
+    """``control-plane``: all images of kubeadm; ``worker``: only kube-proxy and pause."""
     images: tuple[str, ...] = ()
     layers: tuple[str, ...] = ()
     """Blobs in the store that containerd gets first, so that it does not download them. They are deleted at the end."""

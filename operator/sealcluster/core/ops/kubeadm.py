@@ -50,8 +50,6 @@ class KubeadmInit(Op):
     """Digest of a snapshot of etcd in the host's store. etcd then starts with its content, as a new cluster with this host as its only member."""
     member: tuple[str, str] = ("", "")
     """Name and peer URL of that member."""
-    version: str = ""
-    """Kubernetes version whose kube-proxy and CoreDNS are pulled meanwhile; empty: none are."""
     patches: str = ""
     """Directory on the host with the user's patches."""
     kubelet: KubeletPatches = KubeletPatches()
@@ -67,7 +65,6 @@ class KubeadmInit(Op):
             "snapshot": self.snapshot,
             "member": name,
             "peer": url,
-            "version": self.version,
             "patches": self.patches,
             "etcd_image": self.etcd_image,
         }

@@ -38,11 +38,7 @@ wait_for_batch() {
 # that the host has goes on naming the same image. Lists are kept in variables, because containerd may have filled the disk.
 pull_images() {
 	wanted=$("$1" config images list --kubernetes-version "$version") || fail "listing the images of $version: kubeadm failed"
-	case $role in
-	worker) wanted=$(printf '%s\n' "$wanted" | grep -E '/(kube-proxy|pause):') ;;
-	first) wanted=$(printf '%s\n' "$wanted" | grep -v -E '/(kube-proxy|coredns):') ;;
-	addons) wanted=$(printf '%s\n' "$wanted" | grep -E '/(kube-proxy|coredns):') ;;
-	esac
+	[ "$role" != worker ] || wanted=$(printf '%s\n' "$wanted" | grep -E '/(kube-proxy|pause):')
 	wanted=$(printf '%s\n' "$wanted" "$images" | sort -u)
 	[ -n "$wanted" ] || fail "pulling images: kubeadm listed none"
 	batch='' running=0 failed=''

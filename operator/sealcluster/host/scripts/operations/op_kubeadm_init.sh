@@ -1,6 +1,6 @@
 # Runs `kubeadm init`, on an empty etcd or on the content of a snapshot.
 # Uses: kubeadm rebuild images api_server_files
-# Inputs: directory hardened snapshot member peer version patches etcd_image in/config in/files in/patch-defaults in/patch-host
+# Inputs: directory hardened snapshot member peer patches etcd_image in/config in/files in/patch-defaults in/patch-host
 keep=$R$directory/etc
 mkdir -p "$keep" && chmod 700 "$keep" || fail "initializing: making $keep failed"
 put_all "$R" || fail "initializing: writing the files that the API server mounts failed"
@@ -17,8 +17,6 @@ rmdir "$R/var/lib/etcd/lost+found" 2>/dev/null # kubeadm refuses a new disk for 
 ignored=SystemVerification
 [ -z "$snapshot" ] || rebuild_etcd
 skip=$(skipping kubeconfig)
-# These two are needed only at the end. kubelet pulls what is missing then.
-[ -z "$version" ] || (role=addons images='' && pull_images kubeadm) >/dev/null 2>&1 &
 watching_pods kubeadm init --config "$keep/kubeadm-init.yaml" --skip-certificate-key-print --skip-token-print \
 	--ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
 forget_etcd_image
@@ -32,4 +30,3 @@ store_api_files in/config
 keep_manifests || fail "initializing: copying the static pod manifests failed"
 admin_kubeconfig || fail "initializing: writing /root/.kube/config failed"
 [ -z "$hardened" ] || harden
-wait
