@@ -356,3 +356,20 @@ def test_a_host_script_reaches_the_nodes_that_flannel_keeps_from_being_ready(fai
         await sim.settled()
 
     simulate(cluster("m1", "w1", images=images()), scenario)
+
+
+def test_a_silent_kubelet_holds_a_rollout_also_beside_a_crashing_agent():
+    async def scenario(sim):
+        pods(sim).installs_config_last = True
+        pods(sim).crashing_agents["w1"] = "no vxlan"
+        await alarm(sim, 600)
+        sim.model.network.partitions.add(frozenset({"m1", "w1"}))
+        await sim.until(lambda report: report.view.cluster.nodes["w1"].stale)
+        sim.submit(cluster("m1", "w1", images=images(), hostScripts=[{"name": "vxlan", "script": "true"}]))
+        await asyncio.sleep(200)
+        assert "host-script:vxlan" not in sim.work()["m1"]
+        sim.model.network.partitions.clear()
+        pods(sim).crashing_agents.clear()
+        await sim.settled()
+
+    simulate(cluster("m1", "w1", images=images()), scenario)
