@@ -163,3 +163,12 @@ async def test_data_that_a_host_script_has_brought_stay(cleanable, only_prepared
     await done(m1, CleanHost(ROOT, only_prepared=only_prepared))
     assert present(m1, *theirs) == theirs
     assert not m1.box.state.exists()
+
+
+async def test_other_files_stay_on_a_disk_that_containerd_got_at_a_later_boot(fresh, mount):
+    m1, theirs, ours = fresh, "/var/lib/containerd/backups/shop.sql", "/var/lib/containerd/io.containerd.metadata.v1.bolt/meta.db"
+    await done(m1, Claim("c1", "m1"))
+    mount(m1.file("/var/lib/containerd"), "-t", "tmpfs", "tmpfs")
+    write(m1, theirs, ours, "/var/lib/sealcluster/image/cri.files")
+    await done(m1, CleanHost(ROOT, env={"criData": str(m1.file("/var/lib/containerd"))}))
+    assert present(m1, theirs, ours) == [theirs]

@@ -12,6 +12,7 @@ from sshkit.ops import ROOT, do, done
 
 CHECK = '[ ! -e "$3/conf.d/bad.toml" ] || { echo "12:00:00 check-containerd.sh: bad.toml: with this file, CRI is off"; exit 1; }'
 REBOOT = 'touch "$TOP/run/sealcluster-reboot"'
+MOUNT_OVER_ETCD = 'mount -t tmpfs none "${TOP:?}/var/lib/etcd"'
 
 
 def script(m1, text, rootfs="", **env):
@@ -112,3 +113,37 @@ async def test_a_script_during_which_the_host_keeps_going_down_runs_only_after_a
     result = await do(m1, script(m1, text))
     assert result.rc == 1 and "went down in 3 runs" in result.log
     await done(m1, script(m1, "true"))
+
+
+@pytest.fixture
+def database(needs_privileged, m1):
+    """Creates etcd's database, and afterwards removes all mounts that hide it."""
+    path = m1.file("/var/lib/etcd/member/snap/db")
+    path.parent.mkdir(parents=True)
+    path.write_text("live")
+    yield path
+    while m1.file("/var/lib/etcd").is_mount():
+        subprocess.run(["umount", "-l", m1.file("/var/lib/etcd")], check=True)
+
+
+async def test_a_copy_of_etcds_data_may_be_mounted_only_while_etcd_is_stopped(m1, restarts, database):
+    op = script(m1, f"{MOUNT_OVER_ETCD}; mkdir -p {database.parent}; printf copy >{database}", ROOT)
+    with database.open():
+        assert ((await do(m1, op)).rc, database.read_text()) == (1, "live")
+    assert ((await do(m1, op)).rc, database.read_text()) == (0, "copy")
+
+
+@pytest.mark.parametrize("retry", ["true", MOUNT_OVER_ETCD], ids=["mounts once", "mounts again"])
+async def test_the_mount_of_a_run_that_timed_out_is_undone_by_the_next(m1, restarts, database, retry):
+    slow = replace(job(script(m1, f"{MOUNT_OVER_ETCD}; sleep 600", ROOT), "host-script:disk"), timeout=3)
+    assert (await m1.port_.run(slow, 1, OURS)).rc != 0
+    if database.exists():
+        pytest.skip("the machine is so busy that the time ran out before the mount")
+    assert ((await do(m1, script(m1, retry, ROOT))).rc, database.exists()) == (1, True)
+
+
+async def test_a_disk_that_etcd_uses_already_stays(m1, restarts, database):
+    await done(m1, script(m1, f"{MOUNT_OVER_ETCD}; mkdir -p {database.parent}; printf copy >{database}", ROOT))
+    with database.open():
+        await done(m1, script(m1, 'mount -o remount,noatime "${TOP:?}/var/lib/etcd"', ROOT))
+    assert database.read_text() == "copy"

@@ -24,6 +24,10 @@ spare_shared_data() {
 	others=$(find "$directory/" -mindepth 1 -maxdepth 1 ! -name 'io.containerd.*' ! -name tmpmounts ! -name lost+found -print -quit)
 	[ -n "$others" ] || return 0
 	hide_from_scripts criData "$directory"
+	# Our own cleaning must spare them too. Neither the claim nor a host script has seen a disk that was first mounted at a later boot.
+	if [ "${directory%/}" = "$R/var/lib/containerd" ] && is_mount "$directory"; then
+		record_foreign_runtime_data || fail "cleaning the host: sparing $directory failed: $(disk_usage "$S")"
+	fi
 	[ ! -e "$S/image/cri.files" ] || hidden_runtime_data=$directory
 }
 

@@ -21,17 +21,37 @@ visible_data() {
 	done
 }
 
+# Records the data and the mounts before the script. A run that timed out was never checked, so its record counts until the next boot.
+record_data() {
+	[ ! -e "$before/$boot" ] || return 0
+	rm -rf "$before" && mkdir "$before" && visible_data >"$before/data" && cat /proc/self/mountinfo >"$before/mounts" &&
+		printf '%s\n' "$(identify "$database")" >"$before/database" && touch "$before/$boot"
+}
+
+# is_hidden <directory>: succeeds if its data cannot be seen, or only a copy to which the running etcd does not write.
+is_hidden() {
+	visible_data | grep -q -x -F "$1" || return 0
+	[ "$1" = /var/lib/etcd ] && [ "$(identify "$database")" != "$(cat "$before/database")" ] || return 1
+	find /proc/[0-9]*/fd -lname '*/member/snap/db' -exec stat -L -c '%d:%i' {} + 2>/dev/null | grep -q -x -F -f "$before/database"
+}
+
+# has_new_mount <directory>: succeeds if the last mount on it was not there before the script.
+has_new_mount() {
+	mount=$(top_mount "$1")
+	[ -n "$mount" ] && ! grep -q -x -F -e "$mount" "$before/mounts"
+}
+
 # uncover_data <directory>...: takes back the mounts that hide the data in them. Running processes keep the former directory, so
 # the host would look healthy until its next boot, and the rollout would do the same to all others.
 uncover_data() {
 	for directory; do
 		# After a reboot, containerd can do without its data.
 		if [ "$directory" = /var/lib/containerd ] && [ -e "$R/run/sealcluster-reboot" ]; then continue; fi
-		if visible_data | grep -q -x -F "$directory"; then continue; fi
-		mount=$(top_mount "$directory")
-		[ -n "$mount" ] && ! grep -q -x -F -e "$mount" in/mounts || continue
+		has_new_mount "$directory" && is_hidden "$directory" || continue
 		covered="$covered $directory"
-		umount -l "$R$directory"
+		while has_new_mount "$directory" && is_hidden "$directory"; do
+			umount -l "$R$directory" || fail "error: the script's mount at $directory hides data that are in use; unmount it"
+		done
 	done
 }
 
@@ -48,7 +68,6 @@ is_mounted_at_next_boot() {
 # A script that reboots the host never ends, and would be repeated for ever. So the boots in which it has begun are counted.
 refuse_endless_reboots() {
 	version=$(cat in/script in/env | sha256sum)
-	read -r boot </proc/sys/kernel/random/boot_id
 	boots=$(grep -s -F -e "$version" "$unfinished" | grep -v -F -e "$boot" | sort -u | grep -c .)
 	if [ "$boots" -ge 3 ]; then
 		rc=1
@@ -63,12 +82,13 @@ read -r found <"$R/etc/machine-id"
 [ "$found" = "$machine_id" ] || fail "the script has not run: this machine has the ID $found, and the one that was claimed has $machine_id" 77
 
 mkdir -p "$R/root" || fail "preparing /root: mkdir failed"
-unfinished=$S/unfinished-script
+unfinished=$S/unfinished-script before=$S/before-script database=$R/var/lib/etcd/member/snap/db
+read -r boot </proc/sys/kernel/random/boot_id
 refuse_endless_reboots
 data='' former_complaint=''
 if [ -n "$rootfs" ]; then
-	data=$(visible_data)
-	cat /proc/self/mountinfo >in/mounts || fail "listing the mounts failed: $(disk_usage "$d")"
+	record_data || fail "listing the mounts failed: $(disk_usage "$S")"
+	data=$(cat "$before/data")
 	[ -z "$others_follow" ] || former_complaint=$(containerd_complaint "$rootfs")
 fi
 var=$(identify "$R/var") var_lib=$(identify "$R/var/lib") ours=$(identify "$S") covered=''
@@ -85,6 +105,7 @@ fi
 rm -f "$unfinished"
 # shellcheck disable=SC2086 # the directories are words
 uncover_data $data
+[ -z "$rootfs" ] || rm -rf "$before"
 if [ -n "$covered" ]; then
 	rc=1
 	fail "error: the script's mount at$covered hid data that are in use, and was undone; remove it from /etc/fstab too. To get the disk, remove the host and add it again"
