@@ -52,7 +52,7 @@ from sealcluster.rules.add_ons.checks import obstacles_to_upgrade
 from sealcluster.rules.adoption.conversion import needs_preparation
 from sealcluster.rules.bootstrap import INIT_CRI, script_job
 from sealcluster.rules.control_plane_address import address_job, service_runs
-from sealcluster.rules.disruption import cordoned, third_member
+from sealcluster.rules.disruption import cordoned, names_in_maintenance, reason_not_to_drain, third_member
 from sealcluster.rules.distribute_rootfs import PREPARE_JOB, rootfs_ready
 from sealcluster.rules.drift_repair import COPIES, edited_manifests
 from sealcluster.rules.etcd.quota import quota_too_low, raise_unfinished
@@ -81,7 +81,6 @@ from sealcluster.rules.rollout.kube_proxy import RESTART_PROXY_JOB, is_restart_d
 from sealcluster.rules.rollout.operating_system import (
     REBOOT_JOB,
     describe_scripts,
-    is_reboot_requested,
     is_to_reboot,
     next_script,
     reason_for_os_work,
@@ -358,7 +357,7 @@ class Rollout(Phase):
         for host in begun:
             action = self._next_action(view, host)
             if action is not None:
-                yield action
+                yield _with_wait_for_maintenance(view, host, action)
             if _takes_pods_after_refusal(view, host):
                 # It does not wait for the Node to be Ready, because a command ends as soon as only a person can go on.
                 waiting_for = None if view.cluster.reachable else REACHABLE_API_SERVER
@@ -532,13 +531,23 @@ def _ends_an_update(view: ClusterView, action: Action) -> bool:
 
 
 def _repeats_drain(view: ClusterView, host: HostView, action: Action) -> bool:
-    """Return True before a host script and its reboot. A person or a restore of etcd may have uncordoned the Node since its drain.
+    """Return True before a user's script or a reboot. A person or a restore of etcd may have uncordoned the Node since its drain.
 
     A host that a script has broken is not drained again, because the next script may be its repair.
     """
-    is_for_script = action.type is HOST_SCRIPT or (action.type is REBOOT and is_reboot_requested(host))
     can_be_drained = view.cluster.reachable and view.has_ready_node(host) and not keeps_its_pods(view, host)
-    return is_for_script and can_be_drained
+    return action.type in (HOST_SCRIPT, TASK, REBOOT) and can_be_drained
+
+
+def _with_wait_for_maintenance(view: ClusterView, host: HostView, action: Action) -> Action:
+    """Return the action, which waits if it would drain an uncordoned worker whose place a maintenance takes.
+
+    Other updates may wait for this one, and so may a maintenance for that of a control-plane host. So neither holds it.
+    """
+    if action.waiting_for or host.is_control_plane or not _repeats_drain(view, host, action):
+        return action
+    in_maintenance = dict.fromkeys(names_in_maintenance(view))
+    return replace(action, waiting_for=reason_not_to_drain(view, host, in_maintenance))
 
 
 def _precedes_update(host: HostView, script: Script) -> bool:

@@ -38,6 +38,11 @@ class Script:
         return not self.name
 
     @property
+    def title(self) -> str:
+        """What messages call it."""
+        return "the operating system's task" if self.is_task else f"the host script {self.name}"
+
+    @property
     def step(self) -> str:
         """Its step in a host's journal."""
         return TASK_JOB if self.is_task else f"{HOST_SCRIPT_JOBS}{self.name}"
@@ -67,20 +72,24 @@ def due_host_scripts(view: ClusterView, host: HostView) -> list[Script]:
 
 def due_scripts(view: ClusterView, host: HostView) -> list[Script]:
     """Return what has to run on the host: its host scripts and, once it has joined, the task."""
-    due = due_host_scripts(view, host)
+    return [*due_host_scripts(view, host), *_due_task(view, host)]
+
+
+def _due_task(view: ClusterView, host: HostView) -> list[Script]:
+    """Return the task if it has to run on the host, or else nothing."""
     task, text = view.spec.rollout.task, task_text(view)
     if task is None or text is None or not view.joined(host):
-        return due
+        return []
     script = Script("", text, digest(text), task.timeout)
-    return due if script.has_run_on(host) else [*due, script]
+    return [] if script.has_run_on(host) else [script]
 
 
 def script_in_doubt(view: ClusterView, host: HostView) -> Script | None:
-    """Return the host script that has failed on this host, or whose current run may be the retry of a failure.
+    """Return the host script or task that has failed on this host, or whose current run may be the retry of a failure.
 
     A new operator or command remembers no failure, and the facts have only the latest run.
     """
-    for script in host_scripts(view, host):
+    for script in (*host_scripts(view, host), *_due_task(view, host)):
         run = host.last_run(script.step)
         if run is None or run.state == "done":
             continue

@@ -10,7 +10,7 @@ from sim.updates.common import MINUTE, Watch, images, push, versions
 from simulator import specs
 from simulator.model.catalog import rootfs
 from simulator.model.containerd import DROP_INS, HOSTS_TOML, ONLY_A_MIRROR, WITHOUT_CRI
-from simulator.model.machine import REBOOT_REQUIRED
+from simulator.model.machine import REBOOT_REQUEST, REBOOT_REQUIRED
 
 HOSTS = ("m1", "w1")
 THEIRS = f"{DROP_INS}/theirs.toml"
@@ -111,5 +111,20 @@ def test_a_faulty_drop_in_holds_the_reboot_after_a_task():
         machine.files.remove(THEIRS)
         await sim.settled()
         assert machine.boots == 2
+
+    simulate(cluster(*HOSTS), scenario)
+
+
+@pytest.mark.parametrize("request_file", [REBOOT_REQUEST, REBOOT_REQUIRED])
+def test_an_edited_task_can_correct_the_file_that_holds_its_reboot(request_file):
+    async def scenario(sim):
+        await sim.settled()
+        sim.machine("w1").files.write(THEIRS, WITHOUT_CRI)
+        sim.management.set("ConfigMap", "os", {"update.sh": f"touch {request_file}"})
+        sim.submit(cluster(*HOSTS, rollout=specs.OS_UPDATES))
+        await refusal(sim, THEIRS)
+        sim.management.set("ConfigMap", "os", {"update.sh": f"rm {THEIRS}"})
+        await sim.until(lambda report: report.ready, 20 * MINUTE)
+        assert sim.machine("w1").boots == 2
 
     simulate(cluster(*HOSTS), scenario)

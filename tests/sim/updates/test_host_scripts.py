@@ -371,3 +371,19 @@ def test_a_host_that_never_joined_is_released_with_the_data_on_its_disk():
         assert sim.clean("w3") == [f"w3: {ETCD_DATA}"]
 
     simulate(cluster(), scenario)
+
+
+def test_an_uncordoned_host_is_not_drained_again_beside_a_maintenance():
+    async def scenario(sim):
+        await sim.settled()
+        sim.submit(cluster(script("driver", "false")))
+        await problem(sim, "HostScriptFailed")
+        await asyncio.sleep(450)  # the retries are minutes apart by then
+        sim.kube.nodes["w1"].unschedulable = False
+        m1, w1, w2 = rows("m1", "w1", "w2")
+        sim.submit(specs.spec(hosts=[m1, w1 | {"labels": GPU}, w2 | {"maintenance": True}], hostScripts=[script("driver", "false")]))
+        await asyncio.sleep(600)
+        assert sum(node.unschedulable for node in sim.kube.nodes.values()) == 1
+        await sim.apply(cluster(script("driver")), 900)
+
+    simulate(cluster(), scenario)

@@ -164,3 +164,45 @@ def test_a_reboot_that_was_refused_is_ordered_again():
         assert boots(sim, "m1", "w1", "w2") == [1, 2, 1]
 
     simulate(cluster("m1", "w1", "w2"), scenario)
+
+
+@pytest.mark.parametrize("moment", ["after a failure", "before the reboot"])
+def test_a_host_that_was_uncordoned_during_its_task_is_drained_again(moment):
+    async def scenario(sim):
+        await sim.settled()
+        for name in ("m1", "w2"):
+            sim.machine(name).files.write("/etc/sound", b"")
+        sim.management.set("ConfigMap", "os", {"update.sh": f"sleep 30 && test -f /etc/sound && {OS_UPDATE}"})
+        sim.submit(cluster("m1", "w1", "w2", rollout=OS_UPDATES))
+        await sim.until(lambda _: "os-task" in sim.machine("w1").journal)
+        if moment == "after a failure":
+            await sim.until(lambda r: any(p.reason == "TaskFailed" for p in r.problems))
+        sim.machine("w1").files.write("/etc/sound", b"")
+        assert sim.kube.nodes["w1"].unschedulable
+        sim.kube.nodes["w1"].unschedulable = False
+        await sim.settled()  # the model refuses a task or a reboot under pods
+        assert (boots(sim, "w1"), sim.kube.nodes["w1"].unschedulable) == ([2], False)
+
+    simulate(cluster("m1", "w1", "w2"), scenario)
+
+
+def test_a_new_operator_does_not_go_past_a_failed_task_until_it_is_removed():
+    hosts = ("m1", "w1", "w2", "w3")
+
+    async def scenario(sim):
+        await sim.settled()
+        seen = drains(sim)
+        for name in ("m1", "w2", "w3"):
+            sim.machine(name).files.write("/etc/sound", b"")
+        sim.management.set("ConfigMap", "os", {"update.sh": "sleep 30 && test -f /etc/sound && sleep 120"})
+        sim.submit(cluster(*hosts, rollout={**OS_UPDATES, "maxUnavailable": 2}))
+        await sim.until(lambda r: any(p.reason == "TaskFailed" for p in r.problems))
+        await asyncio.sleep(5 * MINUTE)
+        await sim.operators[-1].kill()
+        sim.start()
+        await asyncio.sleep(2 * MINUTE)
+        assert seen == ["m1", "w1", "w2"]
+        await sim.apply(cluster(*hosts))
+        assert not any(node.unschedulable for node in sim.kube.nodes.values())
+
+    simulate(cluster(*hosts), scenario)

@@ -1,6 +1,6 @@
 """A small shell for scripts of fake images and of contract tests.
 
-Commands: ``bash FILE``, ``cd``, ``export``, ``echo [>> FILE]``, ``touch``, ``sleep``, ``exit``, ``true``, ``false``, ``test -f``,
+Commands: ``bash FILE``, ``cd``, ``export``, ``echo [>> FILE]``, ``touch``, ``rm``, ``sleep``, ``exit``, ``true``, ``false``, ``test -f``,
 ``helm upgrade``, ``kubectl``, and ``model VERB …``, which stands for the work of a real image's script.
 Contract tests may also run on real machines, so they never use ``model``.
 """
@@ -50,6 +50,8 @@ async def _command(run: Execution, cwd: str, words: list[str], env: Mapping[str,
         await helm.upgrade(run, cwd, rest)
     elif words[:3] == ["kubectl", "delete", "secret"]:
         helm.delete_secrets(run, rest)
+    elif word == "rm":
+        run.machine.files.remove(_path(cwd, rest[0]))
     elif word == "sleep":
         await asyncio.sleep(float(rest[0]))
     else:

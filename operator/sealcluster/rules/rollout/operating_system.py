@@ -31,7 +31,7 @@ def reason_for_os_work(view: ClusterView, host: HostView) -> str | None:
 
 def describe_scripts(due: list[Script]) -> str:
     """Return a sentence that names these scripts, which have not run."""
-    names = ["the operating system's task" if script.is_task else f"the host script {script.name}" for script in due]
+    names = [script.title for script in due]
     return f"{' and '.join(names)} {'has' if len(names) == 1 else 'have'} not run yet"
 
 
@@ -42,9 +42,16 @@ def reason_for_reboot(host: HostView) -> str:
 
 def next_script(view: ClusterView, host: HostView) -> Script | None:
     """Return the script that a drained host runs now. None if none is due, or if a reboot comes first."""
-    if is_reboot_requested(host) or rebooting(view, host):
+    reboots_first = is_reboot_requested(host) and not _task_left_faulty_containerd(host)
+    if reboots_first or rebooting(view, host):
         return None
     return next(iter(due_scripts(view, host)), None)
+
+
+def _task_left_faulty_containerd(host: HostView) -> bool:
+    """Return True if a file of containerd holds the reboot after the task. A script that is due now is an edit, which may correct it."""
+    assert host.facts is not None
+    return host.facts.content.containerd.breaks_at_restart and _last_script(host) == TASK_JOB
 
 
 def is_to_reboot(view: ClusterView, host: HostView) -> bool:

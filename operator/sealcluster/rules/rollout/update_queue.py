@@ -226,7 +226,7 @@ class UpdateQueue:
             if view.failing(host):
                 return waits.for_person(f"{host.name} to be repaired", host.name)
             if script := script_in_doubt(view, host):
-                return waits.for_step(f"the host script {script.name} to succeed on {host.name}", "rollout", host.name)
+                return waits.for_step(f"{script.title} to succeed on {host.name}", "rollout", host.name)
         for host in view.desired:
             if running_job(host, JOIN_JOB):
                 return waits.for_time(f"{host.name} to join", host.name)
