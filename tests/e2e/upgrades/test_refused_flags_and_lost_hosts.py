@@ -18,7 +18,16 @@ DROPPED = ("DevicePluginCDIDevices", "PodDisruptionConditions")
 """Feature gates that v1.33 knows and v1.34 does not."""
 BETA = "admissionregistration.k8s.io/v1beta1"
 """v1.34 removes its ValidatingAdmissionPolicies."""
-PREPARATIONS = {"fence", "prepare-update", "ask-programs", "registry-tree", "registry-parts", "etcd-snapshot", "etcd-snapshot-update"}
+PREPARATIONS = {
+    "fence",
+    "prepare-update",
+    "ask-programs",
+    "registry-tree",
+    "registry-parts",
+    "etcd-snapshot",
+    "etcd-snapshot-update",
+    "keep-images",
+}
 """Jobs that change nothing that runs."""
 
 
