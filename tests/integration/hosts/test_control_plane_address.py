@@ -258,6 +258,7 @@ def install(host, address, *, unused=True):
     for path, content in inputs(HoldAddress(address, unused=unused)).items():
         (host.folder / path).parent.mkdir(parents=True, exist_ok=True)
         (host.folder / path).write_bytes(content)
+        (host.folder / path).chmod(0o600)  # as in the archive of a real job
     state = host.folder / "var/lib/sealcluster"
     state.mkdir(parents=True, exist_ok=True)
     script = assemble({"R": str(host.folder)}, "base", "journal", "op")
