@@ -39,12 +39,12 @@ def test_the_next_host_begins_once_the_last_member_votes(monkeypatch, event, new
 
     both_join = asyncio.Event()
 
-    async def held(run, config, kube):
+    async def held(run, *rest):
         joining.append(run.machine)
         is_first = len(joining) == 1
         if not is_first:
             both_join.set()
-        await join(run, config, kube)
+        await join(run, *rest)
         if is_first:
             await run.until(300, "the next join", lambda: bool(seen))
             if event == "failure":

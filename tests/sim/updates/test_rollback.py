@@ -126,7 +126,8 @@ def test_an_upgrade_that_lost_power_between_two_static_pods_is_taken_back():
         await sim.settled()
         sim.submit(cluster(*HOSTS, images=images(NEW)))
         m1 = sim.machine("m1")
-        await sim.until(lambda _: NEW in m1.files.text(f"{MANIFESTS}/etcd.yaml"))
+        while NEW not in m1.files.text(f"{MANIFESTS}/etcd.yaml"):  # noqa: ASYNC110 - no report need fall between two manifests
+            await asyncio.sleep(0.02)
         assert OLD in m1.files.text(f"{MANIFESTS}/kube-apiserver.yaml")
         sim.model.power_off(m1)
         sim.submit(cluster(*HOSTS, images=images(OLD)))

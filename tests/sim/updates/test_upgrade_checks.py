@@ -154,7 +154,7 @@ def test_without_flags_no_program_is_asked():
 
 
 def test_removed_apis_of_all_servers_are_named_and_stop_nothing():
-    hosts = ("m1", "m2", "m3")
+    hosts = ("m1", "m2", "m3", "w1")
     later = DeprecatedApi(36, "storage.k8s.io/v1beta1", "volumeattributesclasses")
     much_later = DeprecatedApi(37, "networking.k8s.io/v1beta1", "ipaddresses")
 
