@@ -13,7 +13,6 @@ from enum import StrEnum
 from functools import cache
 from typing import Any, TypeVar, cast, get_args, get_origin, get_type_hints
 
-from sealcluster.api import ROTATE_ALL_KEYS_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION
 from sealcluster.api.roles import SEALOS_ROLES
 from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.generation import Generation
@@ -29,6 +28,8 @@ MAX_INDENTED = 50
 KEPT_GENERATIONS = 32
 """Earlier generations that a record knows by their IDs. Hosts that lag further behind are recognised by the number."""
 MAINTENANCE = "maintenance"
+_CAS_ROTATED, _ALL_KEYS_ROTATED = "sealcluster.io/rotate-authorities", "sealcluster.io/rotate-all-keys"
+"""Keys of `StateRecord.served`. Importing these annotations would make every command load the API's models."""
 KEPT_RELEASED = 2000
 """Names of released hosts that the record keeps: as many as a cluster can have."""
 UNKNOWN_MACHINE = "unknown"
@@ -606,7 +607,7 @@ class StateRecord(Record):
     @property
     def has_rotated_all_keys(self) -> bool:
         """True if a rotation of all keys was ever requested. Snapshots may then hold tokens of a former key."""
-        return ROTATE_ALL_KEYS_ANNOTATION in self.served
+        return _ALL_KEYS_ROTATED in self.served
 
     def knows(self, generation: Generation) -> bool:
         """True if this record has, or once had, this generation."""
@@ -681,7 +682,7 @@ class StateRecord(Record):
         """The snapshot has the Nodes of the lost hosts. `kubeadm init` writes everything else again."""
         lost = (name for name, entry in self.inventory.items() if "control-plane" in entry.roles)
         secrets = (Pending.SECRETS,) if self.encryption.request or self.has_rotated_all_keys else ()
-        has_rotated_cas = self.has_rotated_all_keys or ROTATE_AUTHORITIES_ANNOTATION in self.served
+        has_rotated_cas = self.has_rotated_all_keys or _CAS_ROTATED in self.served
         former_cas = (Pending.VERSION,) if has_rotated_cas else ()  # that step withdraws those in the snapshot
         pending = (*former_cas, Pending.NODES, *secrets)
         return replace(self.with_released(*lost), restore=RestoreRecord(self.restore.request, pending=pending))
