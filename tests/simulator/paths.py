@@ -70,6 +70,7 @@ EXCEPTIONS = (
     Allowed(r"api/application/hello|\w+/\w+/.*/(applications|repositories)/hello/.*", ("images[]",), "deleting an entry removes nothing"),
     Allowed(r"api/object/ConfigMap kube-system/sealcluster-add-on-\w+/data/details", ("images[].takeOver",), "it records past takeovers"),
     Allowed(r"\w+/(registry/.*|unit/registry)", ("hosts[].roles",), "a registry is uninstalled only when its host is cleaned"),
+    Allowed(r"\w+/file/var/lib/sealcluster/restarting", ("hostScripts[].script",), "a reboot outlasts its job, so a later one clears this"),
 )
 
 OBSTACLES: Mapping[str, tuple[Change, ...]] = {
