@@ -8,7 +8,7 @@ A change is a function from a view to a view, or a list of changes. `names` are 
 from dataclasses import replace
 from functools import cache, reduce
 
-from sealcluster.api import SealClusterSpec
+from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, SealClusterSpec
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.data_identity import DataLoss
@@ -213,6 +213,15 @@ def removed(names):
 def unreachable(names, seconds=60.0):
     error = Problem(Reason.HOST_UNREACHABLE, "no answer", terminal=False)
     return host(names, facts=None, error=error, unreachable_for=seconds)
+
+
+def given_up(names):
+    """A person has acknowledged the loss of these hosts."""
+    return annotated(ACKNOWLEDGE_LOST_ANNOTATION, ",".join(f"{name}=id-{name}" for name in names.split()))
+
+
+def other_machine(names):
+    return facts(names, machine_id="other")
 
 
 def not_joined(names):

@@ -2,7 +2,9 @@
 
 import pytest
 
-from sealcluster.rules.etcd.damage import shows_damage
+from sealcluster.rules.etcd.damage import damage_of, shows_damage
+from tables import table
+from unit.core.situations import RESTORING, Says, damaged, entry, etcd, facts, member_list, on, unreachable
 
 
 @pytest.mark.parametrize(
@@ -33,3 +35,22 @@ def test_missing_or_differing_data_are_damage(words):
 )
 def test_what_would_end_a_new_member_too_is_no_damage(words):
     assert not shows_damage(words)
+
+
+@table(
+    "situation, evidence",
+    {
+        "it is healthy": ([], ""),
+        "it blames its data": (damaged("m1"), "invalid database"),
+        "it crashes for another cause": (facts("m1", etcd=None, pod_crashes={"etcd": "unknown flag"}), ""),
+        "its disk is read-only": ([damaged("m1"), facts("m1", unwritable=("/var/lib",))], ""),
+        "a restore runs": ([damaged("m1"), RESTORING], ""),
+        "its host was claimed as a worker": ([damaged("m1"), entry("m1", roles=("worker",))], ""),
+        "its host is unreachable": (unreachable("m1"), ""),
+        "it has founded its own cluster": (etcd("m1", members=member_list("m1")), Says("there are two etcd clusters")),
+        "a comparison has blamed it": (facts("m1", etcd_divergence="1 its hash differs"), "its hash differs"),
+        "that was the former member": (facts("m1", etcd_divergence="9 its hash differs"), ""),
+    },
+)
+def test_the_evidence_of_damage(situation, evidence):
+    assert damage_of(*on("m1", situation)) == evidence
