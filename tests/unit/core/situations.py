@@ -299,6 +299,13 @@ def wanted(*images):
     return having(images={"amd64": images})
 
 
+def own_operator(settings=None, **fields):
+    """The spec asks for an operator inside the cluster, with these settings and these fields in its entry."""
+    values = {"selfManaged": {"enabled": True}, "operator": settings or {}}
+    operator = {"name": "sealcluster", "ref": "sealcluster:v0.3.0", "values": values}
+    return spec(images=[{"name": "kubernetes", "ref": image().ref}, operator | fields])
+
+
 def installed(names):
     """These hosts run the images that are wanted."""
     parts = ran(names, ROOTFS_PARTS_JOB, lambda view, each: view.updates.revision(each).parts, ago=DAY)
