@@ -46,7 +46,7 @@ class EtcdState:
     def member(self, name: str, address: str = "") -> ObservedMember | None:
         """The member on this host. A member that never started has no name yet, so its address identifies it."""
         for member in self.members:
-            if member.name == name or (not member.name and address and any(_address(u) == address for u in member.peer_urls)):
+            if member.name == name or (not member.name and any(_address(u) == address for u in member.peer_urls)):
                 return member
         return None
 
