@@ -180,7 +180,7 @@ def test_another_snapshot_takes_the_place_of_one_whose_host_dies_halfway():
     simulate(cluster(*HOSTS, "w1"), scenario)
 
 
-@pytest.mark.parametrize("wrong", ["m1/1", "m9/5", "m1", "nonsense", "/"])
+@pytest.mark.parametrize("wrong", ["m1/1", "nonsense"])
 @pytest.mark.sampled
 def test_a_snapshot_that_does_not_exist_is_named(wrong):
     async def scenario(sim):

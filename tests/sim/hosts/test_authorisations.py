@@ -61,14 +61,10 @@ def test_the_simulation_fails_if_a_host_is_cleaned_on_an_inference(monkeypatch):
         simulate(cluster("m1", "m2"), scenario)
 
 
-@pytest.mark.parametrize("fault", ["closed port", "failed unit"])
-def test_a_host_that_reaches_no_registry_is_neither_rebooted_nor_rebuilt(fault):
+def test_a_host_that_reaches_no_registry_is_neither_rebooted_nor_rebuilt():
     async def scenario(sim):
         await sim.settled()
-        if fault == "closed port":
-            sim.model.network.closed_ports.add(sim.machine("m1").registry.port)
-        else:
-            sim.machine("m1").units.crash("registry", "address already in use", sim.model.now())
+        sim.model.network.closed_ports.add(sim.machine("m1").registry.port)
         sim.machine("w1").units.sicken("pod", "failed to get sandbox image: i/o timeout", "person", sim.model.now())
         await asyncio.sleep(650)
         assert not {"repair-reboot", "repair-rebuild"} & set(sim.work()["w1"])

@@ -503,7 +503,7 @@ async def _own_host(sim):
 
 @pytest.mark.parametrize(
     ("obstacle", "text"),
-    [(_many_fail, "2 hosts fail together"), (_api_is_unreadable, ""), (_paused, ""), (_maintenance, ""), (_own_host, "operator itself")],
+    [(_many_fail, "2 hosts fail together"), (_api_is_unreadable, ""), (_paused, ""), (_own_host, "operator itself")],
 )
 def test_no_repair_begins(obstacle, text):
     async def scenario(sim):

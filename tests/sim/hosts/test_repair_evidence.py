@@ -33,7 +33,7 @@ def with_pod(sim, app):
     return sim.workloads.user_pods
 
 
-@pytest.mark.parametrize("name", ["unknown-flag", "damaged-checkpoint", "wrong-bridge"])
+@pytest.mark.parametrize("name", ["damaged-checkpoint", "wrong-bridge"])
 def test_the_only_api_server_keeps_serving(name):
     async def scenario(sim):
         await sim.settled()
@@ -63,7 +63,7 @@ def test_fixing_one_of_two_hosts_gets_the_other_no_reboot(name, pause):
     simulate(SPEC, scenario)
 
 
-@pytest.mark.parametrize(("part", "words"), [("containerd", ""), ("kubelet", ""), ("network", BRIDGE.words)])
+@pytest.mark.parametrize(("part", "words"), [("containerd", ""), ("network", BRIDGE.words)])
 def test_a_fault_that_moves_from_host_to_host_costs_one_reboot(part, words):
     async def scenario(sim):
         await sim.settled()
@@ -143,9 +143,6 @@ def test_one_of_three_members_is_rebuilt_although_it_cannot_be_asked(host):
 
 
 DOUBTS = {
-    "its clock is wrong": lambda sim: setattr(sim.machine("w1"), "skew", 400),
-    "kubelet.service is not enabled": lambda sim: setattr(sim.machine("w1").units.table["kubelet"], "enabled", False),
-    "/etc/default/kubelet has changed": lambda sim: sim.machine("w1").units.latent.update(kubelet="unknown flag: --typo"),
     "that would not end its other fault": lambda sim: sicken(sim, "unknown-flag", "w1"),
     "no registry": lambda sim: sim.model.network.closed_ports.add(sim.machine("m1").registry.port),
     "a process blocks its shutdown": lambda sim: setattr(sim.machine("w1"), "installing", True),

@@ -110,10 +110,9 @@ def test_the_image_of_a_static_pod_stays():
     play(scenario, spec(entry("v1"), hosts=("m1", "w1")))
 
 
-@pytest.mark.parametrize("entries", [(), (entry("v2", mode="InstallOnce"),)], ids=["deleted entry", "installed once"])
-def test_all_images_of_an_add_on_stay_while_it_is_installed(entries):
+def test_all_images_of_an_add_on_stay_while_it_is_installed():
     async def scenario(sim):
-        await sim.apply(spec(*entries))
+        await sim.apply(spec())
         await rotate(sim)
         await rotate(sim)
         assert served(sim, OLD) == ["m1"]

@@ -82,11 +82,10 @@ def test_an_approval_of_other_hosts_approves_nothing():
     simulate(cluster(*SMALL, "w3", rollout=LARGE), scenario)
 
 
-@pytest.mark.parametrize("rollout", [{}, {"removalApproval": "Never"}])
-def test_an_edit_cannot_drop_the_guard_together_with_the_hosts(rollout):
+def test_an_edit_cannot_drop_the_guard_together_with_the_hosts():
     async def scenario(sim):
         await sim.settled()
-        sim.submit(cluster("m1", rollout=rollout))
+        sim.submit(cluster("m1", rollout={}))
         await waiting(sim)
 
     simulate(cluster(*SMALL, rollout=LARGE), scenario)

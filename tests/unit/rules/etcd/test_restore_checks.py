@@ -249,3 +249,8 @@ ALL_STOPPED = etcd_stopped(CONTROL_PLANE)
 )
 def test_the_newest_intact_data_are_proposed(situation, source):
     assert source in remedy_for_damage(cluster(SNAPSHOT, ON_M2, damaged("m3"), situation))
+
+
+@table("value", {"an unknown host": "m9/100", "only a host": "m1", "only the separator": "/"})
+def test_a_request_that_names_no_snapshot_is_refused(value):
+    assert obstacle(cluster(SNAPSHOT), value) == Obstacle("there is no such snapshot")
