@@ -76,6 +76,11 @@ check-sample: $(STAMP)
 fuzz: $(STAMP) ## other examples for every property on every run: make fuzz FUZZ=2000
 	FUZZ=$(or $(FUZZ),2000) $(BIN)/pytest -q --timeout=0 tests/unit/properties tests/unit/render/test_gotemplate_properties.py
 
+# mutmut brings large packages that nothing else needs, so it is not in requirements-dev.txt.
+mutants: $(STAMP) ## plant small bugs in the rules that differ from BASE, and show those that no table notices: make mutants BASE=main
+	@$(BIN)/pip install --quiet --disable-pip-version-check -c requirements-dev.txt mutmut==3.10.0
+	@$(BIN)/python hack/mutate.py --base '$(BASE)' --jobs $(JOBS) $(FILES)
+
 audit: $(STAMP) ## known vulnerabilities of pinned dependencies; gates nothing, its data change from outside: make audit AUDIT=--help
 	$(BIN)/python hack/audit.py $(AUDIT)
 
@@ -247,4 +252,4 @@ screens: $(STAMP) ## run the demo and record what commands print, for the pictur
 	@$(BIN)/python hack/demo/record.py
 	$(BIN)/python hack/gen_screens.py
 
-.PHONY: help bench-scale sim-managers sim-paths sim-edits image release image-lock setup check check-code check-sample audit fuzz check-machine test test-merge first-tier test-full test-models test-programs test-unit test-sim test-integration test-gawk test-e2e-core e2e sim chaos conformance bench format docs screens crd lab-up lab-down plane-up plane-down demo demo-down
+.PHONY: help bench-scale sim-managers sim-paths sim-edits image release image-lock setup check check-code check-sample audit fuzz mutants check-machine test test-merge first-tier test-full test-models test-programs test-unit test-sim test-integration test-gawk test-e2e-core e2e sim chaos conformance bench format docs screens crd lab-up lab-down plane-up plane-down demo demo-down

@@ -1,0 +1,27 @@
+"""`make mutants` takes the functions that have changed, and the direct tests of their modules."""
+
+import mutate
+
+from tables import table
+
+ONE, TWO = "def one():\n    return 1\n", "def two():\n    return 2\n"
+SPARED = "def one():\n    # pragma: no mutate block\n    return 1\n"
+
+
+@table(
+    "source, expected",
+    {
+        "only a comment is new": (f"# why\n{ONE}", None),
+        "a function has changed": (ONE.replace("1", "3"), ONE.replace("1", "3")),
+        "a function is new": (ONE + TWO, SPARED + TWO),
+        "its results are reused": (f"{ONE}@reusable\n{TWO}", SPARED + TWO),
+    },
+)
+def test_only_changed_functions_are_mutated(source, expected):
+    assert mutate.marked(source, ONE) == expected
+
+
+def test_the_tests_of_a_rule_are_the_direct_ones_that_import_it():
+    found = mutate.tests_of("operator/sealcluster/rules/gate.py")
+    assert "tests/unit/rules/test_gate.py" in found
+    assert "tests/unit/rules/test_gates.py" not in found
