@@ -8,7 +8,8 @@ from __future__ import annotations
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 
-from sealcluster.core.state import MAINTENANCE, StateRecord, Step
+from sealcluster.core.drains import Purpose, drained_for
+from sealcluster.core.state import StateRecord, Step
 
 if TYPE_CHECKING:
     from sealcluster.core.host_view import HostView
@@ -74,18 +75,13 @@ def host_activities(host: HostView) -> frozenset[Activity]:
         found.append(Activity.OUTAGE)
     if entry is not None and (entry.moved_from or host.wanted_ip != host.node_ip):
         found.append(Activity.MOVE)
-    if entry is not None and entry.drained_for_update:
+    if drained_for(entry) is Purpose.UPDATE:
         found.append(Activity.UPDATE)
     if host.treatment.running:
         found.append(Activity.REPAIR)
     if host.preparing:
         found.append(Activity.PREPARATION)
     return frozenset(found) if found else _IDLE
-
-
-def was_drained_for_maintenance(host: HostView) -> bool:
-    """Return True from the end of a host's drain for maintenance until it takes pods again. A person may power it off meanwhile."""
-    return host.entry is not None and host.entry.drained == MAINTENANCE
 
 
 def was_powered_on(state: StateRecord, name: str) -> bool:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from sealcluster.core.activities import Activity, host_activities
 from sealcluster.core.data_identity import DataLoss
+from sealcluster.core.drains import Purpose, drained_for
 from sealcluster.core.facts import HostFacts, JournalEntry
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, ROOTFS_PARTS_JOB
 from sealcluster.core.plan import Problem
@@ -126,7 +127,9 @@ class HostView:
     @cached_property
     def leaving(self) -> bool:
         """True if the host must leave: it was removed from the spec, its role changed, or its removal has begun."""
-        return self.entry is not None and (self.spec is None or self.entry.leaving or self.is_control_plane != self.was_control_plane)
+        return self.entry is not None and (
+            self.spec is None or self.entry.has_begun_to_leave or self.is_control_plane != self.was_control_plane
+        )
 
     @property
     def departs(self) -> bool:
@@ -160,7 +163,7 @@ class HostView:
     @property
     def booting(self) -> bool:
         """True while a host that is being prepared, updated or repaired does not answer because it probably reboots."""
-        expected = (self.entry is not None and self.entry.drained_for_update) or bool(self.treatment.boot_id) or self.preparing
+        expected = drained_for(self.entry) is Purpose.UPDATE or bool(self.treatment.boot_id) or self.preparing
         return expected and self.error is not None and not self.error.terminal and self.unreachable_for < BOOT_TIME
 
     @cached_property

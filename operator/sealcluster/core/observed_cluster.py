@@ -231,7 +231,7 @@ class ObservedCluster:
 
     @cached_property
     def _machines_being_removed(self) -> frozenset[str]:
-        return frozenset(entry.machine_id for entry in self.state.inventory.values() if entry.leaving)
+        return frozenset(entry.machine_id for entry in self.state.inventory.values() if entry.has_begun_to_leave)
 
     def belongs_to_lost_control_plane(self, host: HostView) -> bool:
         """True for a host of the control plane that was given up as lost, while a new one is built. Nothing is changed on it."""
@@ -347,7 +347,7 @@ class ObservedCluster:
     @cached_property
     def to_be_replaced(self) -> tuple[HostView, ...]:
         """Control-plane hosts that were removed from the spec and have not begun to leave. They may serve until others have joined."""
-        hosts = (h for h in self.leaving if h.is_control_plane and h.entry is not None and not h.entry.leaving)
+        hosts = (h for h in self.leaving if h.is_control_plane and h.entry is not None and not h.entry.has_begun_to_leave)
         return tuple(h for h in hosts if h.facts is not None and self.joined(h))
 
     @cached_property

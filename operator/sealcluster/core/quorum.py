@@ -78,7 +78,7 @@ def members_of_other_etcd(view: ClusterView) -> frozenset[str]:
     ids = {name: cluster_id for name, cluster_id in ids.items() if view.hosts[name].lost_data is None}
     ours = view.state.init.etcd_cluster_id
     if ours not in ids.values():
-        staying = Counter(ids[name] for name, entry in view.state.inventory.items() if name in ids and not entry.leaving)
+        staying = Counter(ids[name] for name, entry in view.state.inventory.items() if name in ids and not entry.has_begun_to_leave)
         ours = max(sorted(staying), key=staying.__getitem__, default=ours)
     return frozenset(name for name, cluster_id in ids.items() if ours and cluster_id != ours) | split_off(view)
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, is_dataclass, replace
-from enum import StrEnum
+from enum import Enum, StrEnum, auto
 from functools import cache
 from typing import Any, TypeVar, cast, get_args, get_origin, get_type_hints
 
@@ -89,6 +89,18 @@ class Record:
     """Fields that this release does not know, as in JSON."""
 
 
+class Departure(Enum):
+    """Why a host has begun to leave the cluster."""
+
+    NONE = auto()
+    REQUESTED = auto()
+    """A person has asked for its removal, so it is cleaned."""
+    REJOIN = auto()
+    """It leaves only to join again, and keeps its data."""
+    UNRECORDED = auto()
+    """A release before 0.3.0 began its removal, and did not record why."""
+
+
 @dataclass(frozen=True, slots=True)
 class InventoryEntry(Record):
     """A host that we changed and did not release yet, with everything needed to reach and clean it after its removal from the spec."""
@@ -128,14 +140,32 @@ class InventoryEntry(Record):
     """True from the claim of a host with host scripts until they have run and it has passed all of preflight."""
 
     @property
-    def is_being_removed(self) -> bool:
-        """True once it is too late to decline its removal. Nobody has agreed to anything by a rejoin."""
-        return self.leaving and not self.rejoining
+    def departure(self) -> Departure:
+        """Whether the host has begun to leave, and why. Only this class knows the three fields that store it."""
+        if not self.leaving:
+            return Departure.NONE
+        if self.rejoining:
+            return Departure.REJOIN
+        return Departure.REQUESTED if self.removal_requested else Departure.UNRECORDED
 
     @property
-    def drained_for_update(self) -> bool:
-        """True from the end of the drain for an update until the host takes pods again. It may reboot meanwhile."""
-        return self.drained not in ("", MAINTENANCE)
+    def has_begun_to_leave(self) -> bool:
+        """True once the host leaves even if it is in the spec, for whatever reason."""
+        return self.departure is not Departure.NONE
+
+    @property
+    def is_being_removed(self) -> bool:
+        """True once it is too late to decline its removal. Nobody has agreed to anything by a rejoin."""
+        return self.departure in (Departure.REQUESTED, Departure.UNRECORDED)
+
+    def with_departure(self, departure: Departure) -> InventoryEntry:
+        """A copy that has this departure."""
+        return replace(
+            self,
+            leaving=departure is not Departure.NONE,
+            removal_requested=departure is Departure.REQUESTED,
+            rejoining=departure is Departure.REJOIN,
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -641,6 +671,15 @@ class StateRecord(Record):
         """A copy in which these hosts have these mounts, unless they have been removed meanwhile."""
         changed = {name: replace(entry, mounts=mounts[name]) for name, entry in self.inventory.items() if name in mounts}
         return replace(self, inventory={**self.inventory, **changed})
+
+    def with_departure(self, name: str, departure: Departure) -> StateRecord:
+        """A copy in which the host has this departure, unless it has been removed meanwhile."""
+        entry = self.inventory.get(name)
+        return self if entry is None else self.with_host(entry.with_departure(departure))
+
+    def with_rejoin_ended(self, name: str) -> StateRecord:
+        """A copy in which a host whose join was undone may join again. Its drain and its move have ended with its Node."""
+        return self.with_departure(name, Departure.NONE).with_changed_host(name, drained="", moved_from="")
 
     def with_drained(self, name: str, why: str) -> StateRecord:
         """A copy in which the host is drained for this reason, or at work ("")."""

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from sealcluster import api
 from sealcluster.core.api_server_files import digests, present_digests, wanted_files
 from sealcluster.core.digest import digest, digest_items
+from sealcluster.core.drains import Purpose, drained_for
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import Revision, image_set, version_numbers
@@ -136,7 +137,7 @@ class Updates:
     def updating_control_plane(self) -> str:
         """A control-plane host whose update has begun and not ended, and which may therefore stop at any time; empty: none."""
         hosts = (h for h in self.view.control_plane if not h.set_aside)
-        return next((h.name for h in hosts if h.name in self.updating or (h.entry is not None and h.entry.drained_for_update)), "")
+        return next((h.name for h in hosts if h.name in self.updating or drained_for(h.entry) is Purpose.UPDATE), "")
 
     @cached_property
     def other_images(self) -> frozenset[str]:
@@ -159,7 +160,7 @@ class Updates:
             # Files that are not on record are written again without an update.
             other_files = bool(wanted) and entry is not None and entry.state == "done" and entry.digest != wanted
             # The permission may be older: the spec went back before the update changed anything, and the host took pods again.
-            begun = host.entry is not None and host.entry.drained_for_update and host.facts.done(UPDATE_JOB, self.update_digest(host))
+            begun = drained_for(host.entry) is Purpose.UPDATE and host.facts.done(UPDATE_JOB, self.update_digest(host))
             if host.name in self.other_images or other_files or (begun and not host.facts.after(INIT_SCRIPT, UPDATE_JOB)):
                 found[host.name] = begun
         return found

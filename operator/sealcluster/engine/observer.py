@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from sealcluster.api import DeletionPolicy, Host, Reason
 from sealcluster.core.activities import was_powered_on
 from sealcluster.core.api_server_files import check_text, is_on_hosts
+from sealcluster.core.drains import Purpose, drained_for
 from sealcluster.core.errors import HostAnswers, SealError, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
@@ -344,7 +345,7 @@ class Observer(Knowledge):
         """Update the host's symptoms. A host must pass a test pod after its drain, and all tests after a repair, before it counts as well."""
         is_treated = self.state.is_treated(name)
         entry = self.state.inventory.get(name)
-        is_drained = entry is not None and bool(entry.drained)
+        is_drained = drained_for(entry) is not None
         of_mounts = mount_symptom(HostView(name, entry=entry, facts=observation.facts))
         if is_treated or self.network.conclusive:
             observation.track_symptoms(now, tuple(Part), of_mounts)
@@ -361,7 +362,7 @@ class Observer(Knowledge):
     def _forget_removal(self, name: str) -> None:
         """Forget what was noted during the host's removal, once it is released or joins again."""
         entry = self.state.inventory.get(name)
-        if entry is None or not entry.leaving:
+        if entry is None or not entry.has_begun_to_leave:
             self.drained.discard(name)
         if entry is None:
             self.differences.pop(name, None)
@@ -385,7 +386,7 @@ class Observer(Knowledge):
             observation.unreachable_since = now
         terminal = isinstance(error, TerminalError)
         entry = self.state.inventory.get(name)
-        may_reboot = (entry is not None and (entry.drained_for_update or entry.preparing)) or self.state.is_treated(name)
+        may_reboot = (entry is not None and (drained_for(entry) is Purpose.UPDATE or entry.preparing)) or self.state.is_treated(name)
         is_switched_on = was_powered_on(self.state, name) and not terminal
         may_be_booting = is_switched_on or (may_reboot and not terminal and now - observation.unreachable_since < BOOT_TIME)
         pause = delay(error.reason, observation.failures, terminal=terminal, jitter=self.ports.random())

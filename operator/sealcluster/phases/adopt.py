@@ -39,7 +39,7 @@ from sealcluster.render.yaml_writer import dump
 from sealcluster.rules import authorisations, waits
 from sealcluster.rules.adoption.conversion import PREPARE_JOB, needs_preparation, obstacles, reason_not_to_prepare, replacement_problems
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster, refusal
-from sealcluster.rules.disruption import max_unavailable
+from sealcluster.rules.drains import max_unavailable
 from sealcluster.rules.etcd.snapshots import SCHEDULED_JOB
 from sealcluster.rules.host_removal import ours
 from sealcluster.rules.inventory import current_entry, new_entry

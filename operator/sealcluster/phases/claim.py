@@ -1,7 +1,5 @@
 """Claim a host: first its entry in the durable inventory, then the owner file on the host."""
 
-from dataclasses import replace
-
 from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
@@ -10,7 +8,7 @@ from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.ops import Claim, Job
 from sealcluster.core.permits import HOST_WORK, OUT_OF_SERVICE, UPKEEP, WITHOUT_ETCD
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
-from sealcluster.core.state import StateRecord
+from sealcluster.core.state import Departure, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
@@ -84,9 +82,9 @@ async def _update_entry(context: Context, view: ClusterView, host: HostView) -> 
 
 async def _claim(context: Context, view: ClusterView, host: HostView) -> None:
     """Write the inventory entry by compare-and-swap, then the owner file."""
-    is_back = _is_back_after_loss(view, host)
-    was_removed = is_back and _was_released(view, host)
-    entry = replace(new_entry(view, host), leaving=is_back, removal_requested=was_removed, rejoining=is_back and not was_removed)
+    entry = new_entry(view, host)
+    if _is_back_after_loss(view, host):
+        entry = entry.with_departure(Departure.REQUESTED if _was_released(view, host) else Departure.REJOIN)
     if view.state.inventory.get(host.name) != entry:
         await context.executor.update_state(lambda state: with_entry(view, state, entry))
     if entry.preparing and host.entry is not None and not host.entry.preparing:

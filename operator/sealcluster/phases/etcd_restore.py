@@ -36,7 +36,7 @@ from sealcluster.core.permits import OUT_OF_SERVICE, UPKEEP, WITHOUT_ETCD
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.requests import with_refusal, with_served
-from sealcluster.core.state import Pending, Refusal, RestoreRecord, StateRecord
+from sealcluster.core.state import Departure, Pending, Refusal, RestoreRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
@@ -516,8 +516,9 @@ def _record_replacement(view: ClusterView, state: StateRecord) -> StateRecord:
     source_name, _ = parse_request(state.restore.request)
     for host in control_plane_on_record(view):
         keeps_old_data = host.leaving and host.name != source_name
-        if keeps_old_data:
-            state = state.with_changed_host(host.name, leaving=True, removal_requested=bool(request_to_remove(view, host)))
+        rejoins = host.entry is not None and host.entry.departure is Departure.REJOIN  # that sets the old data aside too
+        if keeps_old_data and request_to_remove(view, host) and not rejoins:
+            state = state.with_departure(host.name, Departure.REQUESTED)
     return replace(state, restore=replace(state.restore, replacing=True))
 
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
 from sealcluster.core.activities import Activity
+from sealcluster.core.drains import Purpose, drain_of
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB, RESET_JOB
 from sealcluster.core.permits import HOST_WORK, Input
@@ -242,5 +243,5 @@ def _is_removing_member(view: ClusterView, host: HostView) -> bool:
         return True
     if not host.leaving or not host.was_control_plane or host.facts is None:
         return False
-    removal_began = host.entry is not None and host.entry.leaving
-    return removal_began and host.name in view.drained and member_of(view, host) not in (None, UNKNOWN)
+    removal_began = host.entry is not None and host.entry.has_begun_to_leave
+    return removal_began and Purpose.REMOVAL in drain_of(view, host).purposes and member_of(view, host) not in (None, UNKNOWN)

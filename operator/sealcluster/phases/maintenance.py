@@ -7,16 +7,17 @@ it finds them drained, brings what they have missed, and uncordons them.
 from collections.abc import Mapping
 
 from sealcluster.api.status import HostState
-from sealcluster.core.activities import Activity, was_drained_for_maintenance
+from sealcluster.core.activities import Activity
+from sealcluster.core.drains import Purpose, drain_of
 from sealcluster.core.host_view import HostView
 from sealcluster.core.permits import OUT_OF_SERVICE, UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
-from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.drain import drain
-from sealcluster.rules.disruption import is_drained, names_in_maintenance, reason_not_to_disrupt, reason_not_to_drain, unavailable_hosts
+from sealcluster.phases.steps.drains import take_out
+from sealcluster.rules.disruption import reason_not_to_disrupt
+from sealcluster.rules.drains import names_in_maintenance, reason_not_to_drain, unavailable_hosts
 from sealcluster.rules.names import REACHABLE_API_SERVER
 
 DRAIN = ActionType("drain", "drain for maintenance", Stops.HOST)
@@ -38,7 +39,7 @@ class Maintenance(Phase):
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan a drain for each host in maintenance that is not drained yet."""
         hosts = [view.hosts[name] for name in names_in_maintenance(view)]
-        undrained = [host for host in hosts if view.node(host) is not None and not is_drained(view, host)]
+        undrained = [host for host in hosts if view.node(host) is not None and not drain_of(view, host).holds_for(Purpose.MAINTENANCE)]
         unavailable = unavailable_hosts(view)
         why = "the spec puts it into maintenance"
         actions = []
@@ -52,12 +53,7 @@ class Maintenance(Phase):
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Cordon and drain the Node, and record that. Nothing runs on the host itself."""
-        host = view.hosts[action.host]
-        if was_drained_for_maintenance(host):  # a person has uncordoned it since
-            await context.executor.update_state(lambda state: state.with_drained(host.name, ""))
-        await context.executor.workload.set_unschedulable(host.name, value=True)
-        await drain(context, view, host, action)
-        await context.executor.update_state(lambda state: state.with_drained(host.name, MAINTENANCE))
+        await take_out(context, view, action, Purpose.MAINTENANCE)
 
 
 def _reason_not_to_begin(view: ClusterView, host: HostView, unavailable: Mapping[str, None]) -> Wait | None:

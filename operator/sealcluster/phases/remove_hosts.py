@@ -16,6 +16,7 @@ from dataclasses import dataclass, replace
 from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
+from sealcluster.core.drains import Purpose, drain_of
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, UNDO_JOIN_JOB
 from sealcluster.core.ops import Job, LeaveControlPlane
@@ -23,18 +24,18 @@ from sealcluster.core.permits import HOST_WORK, Input, Permit
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports.workload import OFF_FOR_GOOD, OUT_OF_SERVICE
 from sealcluster.core.quorum import etcd_state, reason_not_to_remove
-from sealcluster.core.state import StateRecord
+from sealcluster.core.state import Departure, StateRecord
 from sealcluster.core.unknown import UNKNOWN, Answer
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.drain import drain
 from sealcluster.phases.steps.clean import clean
+from sealcluster.phases.steps.drains import cordon, take_out
 from sealcluster.phases.steps.etcd_lock import compare_other_members, ensure_no_etcd_job, remove_member
 from sealcluster.phases.steps.join import check_cluster_takes_joins, undo_join
 from sealcluster.phases.steps.lost_host import await_freed
 from sealcluster.rules import authorisations, waits
-from sealcluster.rules.disruption import cordoned, max_unavailable, names_in_maintenance, reason_not_to_drain, unavailable_hosts
+from sealcluster.rules.drains import max_unavailable, names_in_maintenance, reason_not_to_drain, unavailable_hosts
 from sealcluster.rules.etcd.lock import unreachable_holder, waiting_for_holder
 from sealcluster.rules.host_removal import (
     CLEAN_JOB,
@@ -298,7 +299,7 @@ class RemoveHosts(Phase):
             if held is not None:
                 return held
             return self._next_step_of_live_host(view, host, has_member=has_member)
-        if not host.entry.leaving:
+        if not host.entry.has_begun_to_leave:
             return Step(BEGIN)
         if is_lost:
             return self._next_step_of_lost_host(view, host, has_member=has_member)
@@ -364,7 +365,7 @@ class RemoveHosts(Phase):
         if wait is not None:
             return _waiting_step(host, wait)
         # A drain that has begun must not wait for new hosts: they wait for updates, and updates wait for the drain.
-        drain_has_begun = host.entry.leaving and cordoned(view, host)
+        drain_has_begun = host.entry.has_begun_to_leave and drain_of(view, host).has_planned_cordon
         guard = None if drain_has_begun else replacement_guard(view, host)
         guard = guard or quorum_guard(view, host)
         if guard is not None:
@@ -374,7 +375,7 @@ class RemoveHosts(Phase):
         node = view.node(host)
         if node is not None and not node.unschedulable:
             return Step(CORDON)
-        if node is not None and host.name not in view.drained:
+        if node is not None and Purpose.REMOVAL not in drain_of(view, host).purposes:
             return Step(DRAIN)
         guard = clients_guard(view, host)
         if guard is not None:
@@ -459,10 +460,9 @@ class RemoveHosts(Phase):
         if action.type is BEGIN:
             await executor.update_state(lambda state: _with_removal_begun(view, state, host.name))
         elif action.type is CORDON:
-            await executor.workload.set_unschedulable(host.name, value=True)
+            await cordon(context, host)
         elif action.type is DRAIN:
-            await drain(context, view, host, action)
-            context.remember_drained(host.name)
+            await take_out(context, view, action, Purpose.REMOVAL)
         elif action.type is REMOVE_MEMBER:
             if ours(view, host):
                 await _prepare_member_removal(context, view, host)
@@ -491,7 +491,7 @@ class RemoveHosts(Phase):
 def _has_yet_to_begin(host: HostView) -> bool:
     """Return True if the record does not say yet that this host leaves. A rejoin does not count for one that was dropped meanwhile."""
     assert host.entry is not None
-    return not (host.entry.is_being_removed if host.departs else host.entry.leaving)
+    return not (host.entry.is_being_removed if host.departs else host.entry.has_begun_to_leave)
 
 
 def _waiting_step(host: HostView, wait: Wait, *, waiting_on: str = "") -> Step:
@@ -504,13 +504,11 @@ async def _run_step_of_rejoin(context: Context, view: ClusterView, host: HostVie
     if kind is REJOIN:
         await check_cluster_takes_joins(context, host)
         await compare_other_members(context, view, host)
-        await context.executor.update_state(lambda state: state.with_changed_host(host.name, leaving=True, rejoining=True))
+        await context.executor.update_state(lambda state: state.with_departure(host.name, Departure.REJOIN))
     elif kind is UNDO_JOIN:
         await undo_join(context, view, host)
     else:
-        await context.executor.update_state(
-            lambda state: state.with_changed_host(host.name, leaving=False, rejoining=False, drained="", moved_from="")
-        )
+        await context.executor.update_state(lambda state: state.with_rejoin_ended(host.name))
 
 
 async def _prepare_member_removal(context: Context, view: ClusterView, host: HostView) -> None:
@@ -524,4 +522,4 @@ async def _prepare_member_removal(context: Context, view: ClusterView, host: Hos
 def _with_removal_begun(view: ClusterView, state: StateRecord, name: str) -> StateRecord:
     """Return the state record in which the host is marked as leaving, and the acknowledgement of its data is served."""
     state = with_acknowledgement_served(view, state, name)
-    return state.with_changed_host(name, leaving=True, removal_requested=True, rejoining=False)
+    return state.with_departure(name, Departure.REQUESTED)

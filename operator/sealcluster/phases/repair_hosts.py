@@ -7,8 +7,8 @@ from sealcluster.api import REPAIR_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import HostState
 from sealcluster.core import paths
-from sealcluster.core.activities import Activity
 from sealcluster.core.authorisation import NOT_PROVEN
+from sealcluster.core.drains import Purpose, drain_of
 from sealcluster.core.errors import JobFailed, TerminalError
 from sealcluster.core.host_view import UNTREATED, HostView
 from sealcluster.core.mounts import missing_mounts
@@ -20,6 +20,7 @@ from sealcluster.core.state import Refusal, StateRecord
 from sealcluster.core.symptoms import REPAIRABLE, Part, Symptom
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.phases.steps.drains import put_back
 from sealcluster.phases.steps.kubelet_certificates import trusted_ca
 from sealcluster.phases.steps.repair_drain import drain_sick_host, evict_from_unready_node
 from sealcluster.rules import authorisations, treatment, waits
@@ -116,7 +117,7 @@ class RepairHosts(Phase):
             futile_at = view.now if action.subject == Halt.FUTILE else host.treatment.futile_at
             await _record(context, host, halt=action.subject, futile_at=futile_at)
         elif action.type is UNCORDON:
-            await _end_cordon(context, view, host)
+            await put_back(context, view, host, Purpose.REPAIR)
         elif action.type is BOOTED:
             steps, halt = {**host.treatment.steps, BOOTED.name: view.now}, host.treatment.halt
             if treatment.was_never_begun(host):
@@ -139,7 +140,7 @@ def _sick(causes: Mapping[str, Symptom]) -> list[str]:
 
 
 def _needs_attention(view: ClusterView, host: HostView) -> bool:
-    return bool(host.symptoms or host.treatment.halt) or host.treatment.cordoned or view.state.is_treated(host.name)
+    return bool(host.symptoms or host.treatment.halt) or Purpose.REPAIR in drain_of(view, host).purposes or view.state.is_treated(host.name)
 
 
 def _halt(view: ClusterView, host: HostView, step: Action | Problem | None, sick: list[str]) -> Action | None:
@@ -156,22 +157,13 @@ def _halt(view: ClusterView, host: HostView, step: Action | Problem | None, sick
 
 def _uncordon(view: ClusterView, host: HostView, step: Action | Problem | None) -> Action | None:
     """Return the action that ends the repair's cordon, unless the step for which the host was drained is under way."""
-    if not host.treatment.cordoned or host.treatment.boot_id or treatment.runs_interruption(view, host):
+    if Purpose.REPAIR not in drain_of(view, host).purposes or host.treatment.boot_id or treatment.runs_interruption(view, host):
         return None
     goes_on = isinstance(step, Action) and not view.backing_off(step.key)
     if goes_on and treatment.is_drained(view, host):
         return None
     wait = None if view.cluster.reachable else REACHABLE_API_SERVER
     return Action(treatment.PHASE, UNCORDON, host.name, why="it was drained for a repair", waiting_for=wait)
-
-
-async def _end_cordon(context: Context, view: ClusterView, host: HostView) -> None:
-    """Uncordon the Node, unless the cordon is a person's, or other work needs it now and ends it later."""
-    node = view.node(host)
-    is_taken_over = not host.activities.isdisjoint((Activity.MAINTENANCE, Activity.REMOVAL, Activity.UPDATE))
-    if node is not None and node.cordoned and not is_taken_over:
-        await context.executor.workload.set_unschedulable(host.name, value=False)
-    await _record(context, host, cordoned=False)
 
 
 def _authorised(view: ClusterView, host: HostView, step: Action | Problem) -> Action | Problem:

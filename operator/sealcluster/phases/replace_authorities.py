@@ -53,7 +53,8 @@ from sealcluster.rules.certificates import (
 )
 from sealcluster.rules.commands import request_command
 from sealcluster.rules.custom_cas import READING, are_cas_read, custom_ca_refusal
-from sealcluster.rules.disruption import max_unavailable, reason_not_to_disrupt
+from sealcluster.rules.disruption import reason_not_to_disrupt
+from sealcluster.rules.drains import max_unavailable
 from sealcluster.rules.join import may_be_joining
 from sealcluster.rules.kubeadm_inputs import certificate_policy
 from sealcluster.rules.names import REACHABLE_API_SERVER, REPLACE_AUTHORITIES

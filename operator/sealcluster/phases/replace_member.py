@@ -6,9 +6,10 @@ The member leaves etcd before its data are set aside, because a voter that retur
 from collections.abc import Callable, Iterable, Mapping
 
 from sealcluster.api.conditions import ConditionType, Reason
-from sealcluster.core.activities import Activity, was_drained_for_maintenance
+from sealcluster.core.activities import Activity
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
+from sealcluster.core.drains import Purpose, drained_for
 from sealcluster.core.facts import ObservedMember
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job, PrepareRestore, StartEtcdMember, StopControlPlane
@@ -123,7 +124,7 @@ def _reason_it_is_unsafe(view: ClusterView, host: HostView) -> tuple[str, str] |
     for other in (view.hosts.get(name, HostView(name)) for name in sorted(others)):
         if damage_of(view, other):
             return f"the data on {other.name} are damaged too", remedy_for_damage(view)
-        if other.set_aside and was_drained_for_maintenance(other):
+        if other.set_aside and drained_for(other.entry) is Purpose.MAINTENANCE:
             return f"{other.name} is in maintenance", f"end the maintenance of {other.name}"
     # Without a quorum, no member is healthy. Those that do not even answer are the cause.
     if unhealthy := ", ".join(sorted(others - answers(view).keys() or others - etcd.healthy)):
@@ -165,7 +166,7 @@ def _is_forgotten(view: ClusterView, host: HostView) -> bool:
 def _next_step(view: ClusterView, host: HostView) -> ActionType:
     """Return the next step of the host's replacement. A restore or the host's removal may have made it needless."""
     member = etcd_state(view).member(host.name, host.peer_ip)
-    if host.entry and host.entry.leaving:
+    if host.entry and host.entry.has_begun_to_leave:
         return REMOVE if member and member.learner else END
     if member and member.id != host.treatment.member and not member.learner:
         return END

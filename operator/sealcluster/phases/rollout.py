@@ -20,8 +20,9 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import IMAGES, worded
 from sealcluster.api.status import HostState
 from sealcluster.core import paths
-from sealcluster.core.activities import Activity, was_drained_for_maintenance
+from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
+from sealcluster.core.drains import Purpose, drain_of, drained_for
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
 from sealcluster.core.journal_steps import (
@@ -41,10 +42,10 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.drain import drain
 from sealcluster.phases.steps.configure import configure
 from sealcluster.phases.steps.containerd import try_containerd
 from sealcluster.phases.steps.conversion import convert, prepare
+from sealcluster.phases.steps.drains import drain_again, put_back, take_out
 from sealcluster.phases.steps.flag_check import check_flags
 from sealcluster.phases.steps.upgrade import upgrade
 from sealcluster.rules import waits
@@ -52,8 +53,9 @@ from sealcluster.rules.add_ons.checks import obstacles_to_upgrade
 from sealcluster.rules.adoption.conversion import needs_preparation
 from sealcluster.rules.bootstrap import INIT_CRI, script_job
 from sealcluster.rules.control_plane_address import address_job, service_runs
-from sealcluster.rules.disruption import cordoned, names_in_maintenance, reason_not_to_drain, third_member
+from sealcluster.rules.disruption import third_member
 from sealcluster.rules.distribute_rootfs import PREPARE_JOB, rootfs_ready
+from sealcluster.rules.drains import names_in_maintenance, reason_not_to_drain
 from sealcluster.rules.drift_repair import COPIES, edited_manifests
 from sealcluster.rules.etcd.quota import quota_too_low, raise_unfinished
 from sealcluster.rules.etcd.versions import missing_patches, needed_patch
@@ -429,7 +431,7 @@ class Rollout(Phase):
 
     def _uncordon_action(self, view: ClusterView, host: HostView) -> Action:
         """Return the action that ends the update or the maintenance of a host."""
-        was_in_maintenance = was_drained_for_maintenance(host)
+        was_in_maintenance = drained_for(host.entry) is Purpose.MAINTENANCE
         why = "its maintenance has ended" if was_in_maintenance else "its update has ended"
         waiting_for = _reason_not_to_uncordon(view, host)
         awaits_api = reason_to_await_reboot(view, host) is None
@@ -456,8 +458,7 @@ class Rollout(Phase):
         if action.drains:
             await try_containerd(context, view, host)
         if _repeats_drain(view, host, action):
-            await context.executor.workload.set_unschedulable(host.name, value=True)
-            await drain(context, view, host, action)
+            await drain_again(context, view, host, action)
         if action.disruptive:
             if host.foreign and not update_begun(view, host):
                 await prepare(context, view, host)
@@ -484,7 +485,7 @@ class Rollout(Phase):
         elif action.type is CONFIGURE:
             await configure(context, view, host)
         elif action.type is UNCORDON:
-            await self._uncordon(context, view, host)
+            await put_back(context, view, host, Purpose.UPDATE)
         elif action.type is RUN:
             await self._run_script(context, view, host, action.subject)
         elif action.type in (HOST_SCRIPT, TASK):
@@ -504,26 +505,13 @@ class Rollout(Phase):
             await context.executor.run(host.name, job, reason=Reason.SCRIPT_FAILED)
 
     @staticmethod
-    async def _uncordon(context: Context, view: ClusterView, host: HostView) -> None:
-        """Record that the host is no longer drained, then uncordon its Node if we have cordoned it."""
-        if host.entry is not None and host.entry.drained:
-            await context.executor.update_state(lambda state: state.with_drained(host.name, ""))
-        if cordoned(view, host):
-            await context.executor.workload.set_unschedulable(host.name, value=False)
-
-    @staticmethod
     async def _drain(context: Context, view: ClusterView, host: HostView, action: Action) -> None:
         """Drain the Node, then allow the other phases to replace the host's images."""
-        executor = context.executor
-        if action.type is DRAIN:
-            await executor.workload.set_unschedulable(host.name, value=True)
-            await drain(context, view, host, action)
-        boot_id = host.facts.boot_id if host.facts is not None else ""
-        await executor.update_state(lambda state: state.with_drained(host.name, boot_id))
+        await take_out(context, view, action, Purpose.UPDATE, keeps_pods=action.type is UNDRAINED)
         if host.name in view.updates.outdated:
             # The job writes no files. Its entry in the journal is what the other phases wait for.
             job = Job(UPDATE_JOB, view.updates.update_digest(host), PutFiles(), timeout=60)
-            await executor.run(host.name, job, reason=Reason.HOST_CHANGE_FAILED)
+            await context.executor.run(host.name, job, reason=Reason.HOST_CHANGE_FAILED)
 
 
 def _ends_an_update(view: ClusterView, action: Action) -> bool:
@@ -561,7 +549,7 @@ def _precedes_update(host: HostView, script: Script) -> bool:
 
 def _takes_pods_after_refusal(view: ClusterView, host: HostView) -> bool:
     """Return True if the host is drained only for settings that it has refused. A person may take long to correct them."""
-    is_drained = cordoned(view, host) or (host.entry is not None and bool(host.entry.drained))
+    is_drained = drain_of(view, host).has_planned_cordon or drained_for(host.entry) is not None
     if not is_drained or not needs_settings(view, host) or not has_refused(view, host):
         return False
     return host.name not in view.updates.updating and reason_for_os_work(view, host) is None
@@ -591,7 +579,7 @@ def _reachable_hosts(view: ClusterView) -> list[HostView]:
 
 def _unreachable_in_update(view: ClusterView) -> list[str]:
     """Return the hosts that were drained for their update and do not answer, for example because they reboot."""
-    drained = (host for host in view.desired if host.entry is not None and host.entry.drained_for_update)
+    drained = (host for host in view.desired if drained_for(host.entry) is Purpose.UPDATE)
     return [host.name for host in drained if host.facts is None and not host.set_aside]
 
 

@@ -9,7 +9,8 @@ from dataclasses import dataclass, replace
 from typing import TypeVar
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
-from sealcluster.core.activities import Activity, was_drained_for_maintenance
+from sealcluster.core.activities import Activity
+from sealcluster.core.drains import Purpose, drained_for
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import (
     DEFRAGMENT_JOB,
@@ -358,7 +359,7 @@ _CHECKS: Mapping[Stops, _Checks] = {
 }
 """The checks that a control-plane host must pass, by what the action stops.
 
-`reason_not_to_drain` limits the drains of all hosts, and `core.quorum` the changes of members.
+`rules.drains` limits the drains of all hosts, and `core.quorum` the changes of members.
 """
 _BEFORE_AN_UPDATE: _Checks = (_all_members_are_healthy, _all_api_servers_answer, _new_members_have_joined)
 
@@ -386,14 +387,14 @@ def is_stopping(view: ClusterView, host: HostView) -> bool:
         return True
     if Activity.OUTAGE in host.activities and host.facts is not None:
         return True  # these facts may be older than the cut of its power
-    if host.leaving or host.entry is None or not host.entry.drained_for_update:
+    if host.leaving or Activity.UPDATE not in host.activities:
         return False
     return host.booting or rebooting(view, host) or (host.facts is not None and host.facts.shutting_down)
 
 
 def _serves(view: ClusterView, host: HostView) -> bool:
     """Return whether the host's API server answers, and nobody was told that they may switch the host off."""
-    if host.set_aside and was_drained_for_maintenance(host):
+    if host.set_aside and drained_for(host.entry) is Purpose.MAINTENANCE:
         return False
     return host.name in view.cluster.ready_control_plane
 
@@ -431,81 +432,3 @@ def third_member(view: ClusterView) -> HostView | None:
     if joins_first and not view.updates.ahead:
         return joining
     return None
-
-
-# --- drains: spec.rollout.maxUnavailable ------------------------------------------------------------------------------
-def max_unavailable(view: ClusterView) -> int:
-    """Return the number of hosts that may be drained at the same time."""
-    value = view.spec.rollout.max_unavailable
-    if isinstance(value, int):
-        return value
-    percent = int(str(value).rstrip("%"))
-    return max(1, len(view.workers) * percent // 100)
-
-
-def names_in_maintenance(view: ClusterView) -> tuple[str, ...]:
-    """Return the names of the joined hosts in maintenance. They count as drained, also while their drain waits."""
-    return tuple(h.name for h in view.desired if h.set_aside and view.joined(h))
-
-
-def is_drained(view: ClusterView, host: HostView) -> bool:
-    """Return True if the host was drained for maintenance, and its Node can have taken no pods since."""
-    if not was_drained_for_maintenance(host):
-        return False
-    node = view.node(host)
-    return node is None or node.unschedulable
-
-
-def cordoned(view: ClusterView, host: HostView) -> bool:
-    """Return whether SealCluster has cordoned the host's Node. A repair's cordon does not count: it begins no update."""
-    node = view.node(host)
-    return node is not None and node.cordoned and not host.treatment.cordoned
-
-
-def unavailable_hosts(view: ClusterView, *more: str) -> dict[str, None]:
-    """Return the names in `more`, then those of the hosts that we have drained or are draining, for whatever reason.
-
-    A host that leaves counts until its pods have gone, and one that is about to reboot counts too.
-    The dict is an ordered set: a wait names its first host.
-    """
-    unavailable = dict.fromkeys(more)
-    for host in view.hosts.values():
-        is_taken_out = host.treatment.cordoned or (cordoned(view, host) and not _waits_for_others(view, host))
-        if is_taken_out or (is_going_down(view, host) and view.joined(host)):
-            unavailable[host.name] = None
-    return unavailable
-
-
-def _waits_for_others(view: ClusterView, host: HostView) -> bool:
-    """Return whether a cordoned host needs nothing but the progress of others, so that they must not wait for it."""
-    if not host.leaving:
-        # It is back from maintenance, and other hosts are updated first.
-        return was_drained_for_maintenance(host) and not host.set_aside
-    if host.facts is None or host.name in view.drained:
-        return True  # it is lost, or only has to be cleaned
-    removal_has_begun = host.entry is not None and host.entry.leaving
-    return host.was_control_plane and not removal_has_begun  # its replacement has to join first
-
-
-def reason_not_to_drain(view: ClusterView, host: HostView, busy: Mapping[str, None]) -> Wait | None:
-    """Return what the host's drain waits for under `spec.rollout.maxUnavailable`, or None if it may go on.
-
-    `busy` names the hosts that are unavailable or come first.
-    """
-    if cordoned(view, host):
-        return None  # a drain that has begun always goes on, or two hosts could wait for each other
-    busy_others = len(busy) - 1 if host.name in busy else len(busy)
-    if busy_others < max_unavailable(view):
-        return None
-    other = next(view.hosts[name] for name in busy if name != host.name)
-    if other.set_aside:
-        wait = waits.maintenance(other.name)
-    elif is_going_down(view, other):
-        wait = waits.shutdown(other.name)
-    elif other.leaving:
-        wait = waits.removal(other.name)
-    elif other.treatment.cordoned:
-        wait = waits.for_health(f"the repair of {other.name} to end", other.name)
-    else:
-        wait = waits.update(other.name)
-    return Wait(f"{wait}: spec.rollout.maxUnavailable is {view.spec.rollout.max_unavailable}", wait.awaited)

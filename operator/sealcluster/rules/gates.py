@@ -7,7 +7,7 @@ the gates is never held again, because its own drain may be what closes them.
 from collections.abc import Mapping, Sequence
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core.activities import was_drained_for_maintenance
+from sealcluster.core.drains import Cordon, Purpose, drain_of, drained_for
 from sealcluster.core.gates import GateWait
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action, PhasePlan
@@ -61,9 +61,9 @@ def _has_passed_gates(view: ClusterView, host: HostView) -> bool:
     node = view.node(host)
     if node is None:
         return False
-    if host.entry is not None and host.entry.drained_for_update:
+    if drained_for(host.entry) is Purpose.UPDATE:
         return True
-    if node.cordoned:
+    if drain_of(view, host).cordon is Cordon.OURS:
         return True
     if not node.unschedulable:
         return False
@@ -92,8 +92,8 @@ def _is_in_progress(view: ClusterView, host: HostView) -> bool:
     if host.leaving:
         if host.facts is None:
             return False
-        is_drained = host.name in view.drained and view.node(host) is not None
+        is_drained = Purpose.REMOVAL in drain_of(view, host).purposes and view.node(host) is not None
         return is_drained or _has_passed_gates(view, host)
     if host.set_aside:
-        return not was_drained_for_maintenance(host) and _has_passed_gates(view, host)
-    return bool(host.entry.drained) or host.name in view.updates.updating or _has_passed_gates(view, host)
+        return drained_for(host.entry) is not Purpose.MAINTENANCE and _has_passed_gates(view, host)
+    return drained_for(host.entry) is not None or host.name in view.updates.updating or _has_passed_gates(view, host)

@@ -265,7 +265,7 @@ def no_longer_claimed_hosts(view: ClusterView) -> list[HostView]:
     busy = {action.host for action in view.running.values()}  # a claim writes the inventory before it marks the machine
     unclaimed = []
     for host in view.hosts.values():
-        if host.entry is None or host.entry.leaving or host.facts is None:
+        if host.entry is None or host.entry.has_begun_to_leave or host.facts is None:
             continue
         if missing_mounts(host):  # its owner file may be on that disk
             continue

@@ -15,7 +15,7 @@ from sealcluster.core.permits import CLUSTER_WORK
 from sealcluster.core.plan import ActionType, Problem, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.requests import open_acknowledgements, unused_value, with_served
-from sealcluster.core.state import InventoryEntry, RemovedMachine, StateRecord
+from sealcluster.core.state import Departure, InventoryEntry, RemovedMachine, StateRecord
 from sealcluster.core.unknown import UNKNOWN, Answer, Unknown
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.commands import loss_command, offer, removal_commands
@@ -130,11 +130,11 @@ def request_to_remove(view: ClusterView, host: HostView) -> str:
         return "the deletion of the cluster"
     if host.departs:
         return "the accepted spec.hosts"
-    if host.entry is None or not host.entry.leaving:
+    if host.entry is None or not host.entry.has_begun_to_leave:
         return ""
     if acknowledged_lost(view, host):
         return "the acknowledgement of its loss"
-    if host.entry.removal_requested:
+    if host.entry.departure is Departure.REQUESTED:
         return "an earlier spec.hosts"
     # Releases before 0.3.0 did not record why a host leaves. One that is half cleaned, or that another tool has set up, cannot just join again.
     if host.last_run(CLEAN_JOB) is not None or host.foreign:

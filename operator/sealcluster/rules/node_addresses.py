@@ -113,7 +113,7 @@ def stranded_member_problem(view: ClusterView, host: HostView, phase: str) -> Pr
         return None
     assert host.entry is not None
     text = f"{host.name} cannot leave: etcd has no quorum, and its member no longer works at {host.node_ip}"
-    ways = [] if host.entry.leaving else ["put its entry in spec.hosts back until it has moved"]
+    ways = [] if host.entry.has_begun_to_leave else ["put its entry in spec.hosts back until it has moved"]
     ways += [f"give it the address {host.node_ip} again"] if cut_off(view, host) else []
     remedy = ", or ".join(ways) or "bring the other control-plane hosts back, or restore a snapshot of etcd"
     return Problem(Reason.NODE_ADDRESS_MISSING, text, host.name, phase, remedy)

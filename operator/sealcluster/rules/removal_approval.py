@@ -92,7 +92,7 @@ def _keeps_every_host(state: StateRecord, spec: SealClusterSpec) -> bool:
 
 def _before(state: StateRecord, spec: SealClusterSpec) -> SealClusterSpec:
     """Return the accepted spec with the hosts that have something to lose, which are those of the inventory."""
-    staying = [entry for entry in state.inventory.values() if not entry.leaving]
+    staying = [entry for entry in state.inventory.values() if not entry.has_begun_to_leave]
     accepted = accepted_spec(state)
     if accepted is None:  # another release has written the record
         return spec.model_copy(update={"hosts": tuple(map(_host_of, staying))})

@@ -82,7 +82,7 @@ def _turn(view: ClusterView, host: HostView) -> tuple[bool, bool, str]:
     assert host.entry is not None
     staying = (other for other in view.hosts.values() if other.is_control_plane and not other.leaving)
     comes_back = any(_is_machine(other, host.entry.machine_id) for other in staying)
-    return not host.entry.leaving, not comes_back, host.name
+    return not host.entry.has_begun_to_leave, not comes_back, host.name
 
 
 def _is_machine(host: HostView, machine_id: str) -> bool:
@@ -164,7 +164,7 @@ def reason_to_stay(view: ClusterView, host: HostView) -> str | None:
 
     In such a cluster, no phase joins hosts or points clients to another host.
     """
-    if not view.adopted or host.entry is None or host.entry.leaving:
+    if not view.adopted or host.entry is None or host.entry.has_begun_to_leave:
         return None
     in_spec = (other for other in view.hosts.values() if other.spec is not None)
     comes_back = host.spec is not None or any(_is_machine(other, host.entry.machine_id) for other in in_spec)

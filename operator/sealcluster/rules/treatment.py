@@ -10,6 +10,7 @@ from dataclasses import replace
 from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
+from sealcluster.core.drains import Purpose, drain_of
 from sealcluster.core.host_view import BOOT_TIME, HostView
 from sealcluster.core.next_boot import NextBoot
 from sealcluster.core.objects import short_list
@@ -219,7 +220,7 @@ def _is_interrupted(view: ClusterView, host: HostView) -> bool:
     is_stopped = bool(host.treatment.boot_id) or runs_interruption(view, host)
     if not view.cluster.reachable:
         return is_stopped and host.was_control_plane
-    return is_stopped or host.treatment.cordoned
+    return is_stopped or Purpose.REPAIR in drain_of(view, host).purposes
 
 
 def _refusal(view: ClusterView, host: HostView, symptom: Symptom, step: ActionType) -> Problem | None:

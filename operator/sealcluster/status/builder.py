@@ -32,6 +32,7 @@ from sealcluster.api.reasons.catalog import CATALOGUE
 from sealcluster.api.remedies import written_for
 from sealcluster.api.status import MAX_ARCH, MAX_BACKUPS, MAX_CLUSTERFILE, MAX_HOST_STATUSES, MAX_RETRY, MAX_SNAPSHOTS, MAX_VERSION
 from sealcluster.core.authorisation import Basis
+from sealcluster.core.drains import drained_for
 from sealcluster.core.host_view import HostView
 from sealcluster.core.observed_cluster import BackupView
 from sealcluster.core.plan import Action, Problem, host_of_queue
@@ -188,7 +189,7 @@ def _host_state(report: Report, host: HostView, problem: Problem | None, phase: 
         return HostState.EXCLUDED if problem.excludes else HostState.FAILED
     if host.leaving or (view.deleting and host.entry is not None):
         return HostState.LEAVING
-    if host.name in view.updates.updating or (host.entry is not None and host.entry.drained):
+    if host.name in view.updates.updating or drained_for(host.entry):
         return HostState.UPDATING
     if view.joined(host):  # its kubelet may have yet to register the Node
         return HostState.READY if view.has_ready_node(host) else HostState.NOT_READY

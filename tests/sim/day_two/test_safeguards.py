@@ -88,7 +88,7 @@ SAFEGUARDS = {
         "left without an approval",
     ),
     "a PDB holds a power cut back": Safeguard(
-        {"rules.power.outages.is_drained": lambda _view, _host: True},
+        {"core.drains.Drain.holds_for": lambda _drain, _purpose: True},
         "1+1 plain outside-operator 2 bmcs,pdb,power-cycle",
         "is cut although a PDB protects its pods",
     ),

@@ -6,6 +6,7 @@ import pytest
 
 from sealcluster.api import REPAIR_ANNOTATION, RequestState
 from sealcluster.api.conditions import ConditionType as C
+from sealcluster.core.drains import Purpose, drained_for
 from sealcluster.core.state import StateRecord
 from sealcluster.status.requests import requests
 from sim.etcd.common import annotate
@@ -24,7 +25,7 @@ def message(sim):
 
 async def update_begins(sim, name):
     sim.submit(upgraded(sim.desired.spec))
-    await sim.until(lambda report: report.view.hosts[name].entry.drained_for_update, 900)
+    await sim.until(lambda report: drained_for(report.view.hosts[name].entry) is Purpose.UPDATE, 900)
 
 
 def test_a_host_that_its_reboot_has_healed_is_not_rebuilt_because_the_networks_pod_starts_late():
@@ -90,7 +91,7 @@ def test_an_update_after_which_no_pod_starts_does_not_go_on_to_the_next_host():
         reports = []
         sim.each.append(reports.append)
         await asyncio.sleep(200)
-        assert not any(report.view.hosts["w2"].entry.drained_for_update for report in reports)
+        assert not any(drained_for(report.view.hosts["w2"].entry) is Purpose.UPDATE for report in reports)
         assert not any(report.ready for report in reports)
 
     simulate(cluster("m1", "w1", "w2"), scenario)

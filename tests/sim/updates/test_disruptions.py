@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
+from sealcluster.core.drains import Purpose, drained_for
 from sealcluster.engine import state_store
 from sealcluster.phases.certificates import API_SERVER_LIFE
 from sim.simulate import cluster, job_runs, simulate
@@ -108,7 +109,7 @@ def test_the_task_of_a_drained_host_waits_while_another_member_is_down():
         await asyncio.sleep(20)
         sim.work()
         sim.kube.blocked_evictions.clear()
-        await sim.until(lambda r: r.view.hosts["m1"].entry.drained_for_update, 60)
+        await sim.until(lambda r: drained_for(r.view.hosts["m1"].entry) is Purpose.UPDATE, 60)
         await asyncio.sleep(300)
         assert "os-task" not in sim.work().get("m1", [])
         sim.model.power_on(sim.machine("m3"))

@@ -3,6 +3,7 @@
 import ast
 import importlib
 import os
+import re
 import sys
 from pathlib import Path
 from types import ModuleType
@@ -72,7 +73,7 @@ DESCRIBE = ("status/builder.py", "status/requests.py", "controller/events.py", "
 OWNERS = {
     "restore": ("phases/etcd_restore.py", "phases/steps/after_restore.py", "rules/etcd/restore", "rules/etcd/after_restore.py"),
     "rebuild": ("phases/init_control_plane.py", "cli/recovery.py"),
-    "maintenance": ("api/", "phases/maintenance.py", "rules/power/messages.py", "rules/power/requests.py"),
+    "maintenance": ("api/", "core/drains.py", "phases/steps/drains.py", "rules/power/messages.py", "rules/power/requests.py"),
     "outage": (
         "phases/power.py",
         "phases/steps/power_request.py",
@@ -122,3 +123,20 @@ def test_only_an_operations_own_code_reads_its_records():
 )
 def test_a_raw_read_is_found(source, operation):
     assert list(raw_reads(source)) == [(operation, 1)]
+
+
+MARKS = {
+    r"\.(drained|cordoned)\b|\b(drained|cordoned)=|\.(with|remember)_drained\(|CORDONED_ANNOTATION": {
+        *("core/drains.py", "phases/steps/drains.py", "core/state.py"),
+        *("engine/knowledge.py", "engine/observer.py", "engine/scheduler.py", "kube/nodes.py", "kube/workload.py"),
+    },
+    r"\.set_unschedulable\(": {"phases/steps/drains.py"},
+    r"entry\.leaving\b|\.(removal_requested|rejoining)\b|\b(leaving|removal_requested|rejoining)=": {"core/state.py"},
+}
+
+
+@pytest.mark.parametrize("mark", MARKS, ids=["drains", "cordons", "departures"])
+def test_only_their_owners_use_the_marks_of(mark):
+    """All other code asks `core.drains` or `InventoryEntry.departure`, and acts through `phases.steps.drains`."""
+    users = {str(path.relative_to(PACKAGE)) for path in PACKAGE.rglob("*.py") if re.search(mark, path.read_text())}
+    assert users == MARKS[mark]

@@ -7,6 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from sealcluster.core.drains import Purpose, drained_for
 from sealcluster.core.image_records import recorded
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.requests import ROTATIONS, with_served
@@ -102,7 +103,7 @@ def test_releasing_a_host_ends_its_etcd_change():
 
 @pytest.mark.parametrize(("drained", "is_update"), [("", False), ("maintenance", False), ("a boot ID", True)])
 def test_only_a_boot_id_marks_a_drain_for_an_update(drained, is_update):
-    assert replace(FULL.inventory["m1"], drained=drained).drained_for_update is is_update
+    assert (drained_for(replace(FULL.inventory["m1"], drained=drained)) is Purpose.UPDATE) is is_update
 
 
 @pytest.mark.parametrize("annotation", ROTATIONS)

@@ -8,7 +8,8 @@ from sealcluster.core.facts import JobFacts
 from sealcluster.core.plan import Action, ActionType, Failure, PhasePlan, Problem, Stops
 from sealcluster.core.state import MAINTENANCE
 from sealcluster.phases import certificates, rollout
-from sealcluster.rules.disruption import admit, reason_not_to_disrupt, unavailable_hosts
+from sealcluster.rules.disruption import admit, reason_not_to_disrupt
+from sealcluster.rules.drains import unavailable_hosts
 from unit.core import views
 from unit.core.views import running_view
 

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.activities import running_restore
+from sealcluster.core.drains import Purpose, drained_for
 from sealcluster.core.facts import ClusterFacts, HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, NETWORK_CHANGING_JOBS
@@ -218,7 +219,7 @@ class NetworkMonitor:
             return False
         if pod.node in self._places or self._is_dns_in_update(pod):
             return True
-        return bool(pod.error) and not entry.drained and not entry.leaving
+        return bool(pod.error) and not drained_for(entry) and not entry.has_begun_to_leave
 
     def _is_dns_in_update(self, pod: UnreadyPod) -> bool:
         """Return True for a crashing pod of CoreDNS on a Ready host that is updated without a drain. It may be the only host."""
@@ -226,7 +227,7 @@ class NetworkMonitor:
         entry, node = self._inputs.state.inventory.get(pod.node), self._inputs.cluster.nodes.get(pod.node)
         if pod.daemon_set != COREDNS or entry is None or node is None:
             return False
-        return bool(pod.error) and entry.drained_for_update and node.ready
+        return bool(pod.error) and drained_for(entry) is Purpose.UPDATE and node.ready
 
     @property
     def _patience(self) -> float:
@@ -498,6 +499,6 @@ def _hosts_in_service(spec: SealClusterSpec, state: StateRecord, cluster: Cluste
         node = cluster.nodes.get(host.name)
         if entry is None or node is None or not node.ready:
             continue
-        is_out_of_service = entry.drained or HostView(host.name, host, entry).activities
+        is_out_of_service = drained_for(entry) or HostView(host.name, host, entry).activities
         if not is_out_of_service:
             yield str(host.name)

@@ -10,6 +10,7 @@ from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, replace
 from itertools import islice
 
+from sealcluster.core.drains import Purpose, drained_for
 from sealcluster.core.facts import ClusterFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.objects import Object
@@ -76,7 +77,7 @@ class VolumeMonitor:
     async def _local_volumes(self, listing: _Listing) -> ByHost:
         """Return the volumes of each host that leaves or is drained. If they cannot be read, no host has an entry, and removals wait."""
         leaving = self._leaving()
-        updating = (name for name, entry in self._known.state.inventory.items() if entry.drained_for_update)
+        updating = (name for name, entry in self._known.state.inventory.items() if drained_for(entry) is Purpose.UPDATE)
         hosts = leaving.union(self._known.to_drain, updating)
         self._local.interval = REMOVAL_SECONDS if leaving else DRAIN_SECONDS
         has_new_host = not hosts <= self._found.keys()

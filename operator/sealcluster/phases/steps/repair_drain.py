@@ -8,6 +8,7 @@ from sealcluster.core.ops import Job, PullAgain
 from sealcluster.core.ports import DrainPods
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
+from sealcluster.phases.steps.drains import cordon_for_repair
 from sealcluster.rules import treatment
 from sealcluster.rules.commands import repair_command
 from sealcluster.rules.repair_drain import has_started, other_nodes, protects_empty_dir, public_images, reasons_to_stay
@@ -26,11 +27,7 @@ async def drain_sick_host(context: Context, view: ClusterView, host: HostView, s
         raise _forbidden(host, step, blockers[0])
     movable = await _movable_pods(context, view, host, step)
     if other_nodes(view, host):
-        # The record comes first, so that a new operator knows whose cordon it finds.
-        is_ours = host.treatment.cordoned or not view.cluster.nodes[host.name].unschedulable
-        begun = {"cordoned": is_ours, "interrupted_for": host.treatment.cause, "interrupted_at": view.now}
-        await executor.update_state(lambda state: state.with_treatment(host.name, **begun))
-        await executor.workload.set_unschedulable(host.name, value=True)
+        await cordon_for_repair(context, view, host)
         if blocker := await _evict(context, host, movable):
             raise _forbidden(host, step, blocker)
 

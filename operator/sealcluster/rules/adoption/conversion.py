@@ -10,6 +10,7 @@ from dataclasses import replace
 from sealcluster.api import ACCEPT_ANNOTATION, Network, Reason
 from sealcluster.core.builtin import recipe_of
 from sealcluster.core.digest import digest
+from sealcluster.core.drains import drain_of
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.inspection import HostInspection
@@ -24,7 +25,6 @@ from sealcluster.render.foreign_cluster import stored
 from sealcluster.rules import waits
 from sealcluster.rules.adoption.differences import Target
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster, report_line
-from sealcluster.rules.disruption import cordoned
 from sealcluster.rules.distribute_registry import REGISTRY_JOB, tree_ready
 from sealcluster.rules.environment import host_env, registry_user
 from sealcluster.rules.hosts_file import hosts_entries, hosts_file_written
@@ -227,7 +227,7 @@ def replacement_problems(view: ClusterView, phase: str) -> Iterator[Problem]:
     That machine joins only after the conversion, which in turn waits until the host has left.
     """
     for host in view.leaving:
-        drain_has_begun = host.entry is not None and host.entry.leaving and cordoned(view, host)
+        drain_has_begun = host.entry is not None and host.entry.has_begun_to_leave and drain_of(view, host).has_planned_cordon
         guard = None if drain_has_begun else replacement_guard(view, host)
         if guard is None or view.node(view.hosts[guard.host]) is not None:
             continue

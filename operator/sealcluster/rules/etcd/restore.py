@@ -128,7 +128,7 @@ def must_resume(view: ClusterView, host: HostView) -> bool:
         return False
     if host.facts is None or host.entry is None or out_of_reach(host):
         return False
-    if host.entry.leaving and entry_of(view, host, STOP_JOB) is None:
+    if host.entry.has_begun_to_leave and entry_of(view, host, STOP_JOB) is None:
         return False  # an earlier restore may have stopped it for good
     for step in (PREPARE_JOB, STOP_JOB):
         if step not in host.facts.journal:

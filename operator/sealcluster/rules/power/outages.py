@@ -12,7 +12,8 @@ from typing import NamedTuple
 from sealcluster.api import POWER_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core import permits
-from sealcluster.core.activities import Activity, was_drained_for_maintenance
+from sealcluster.core.activities import Activity
+from sealcluster.core.drains import Purpose, drain_of, drained_for
 from sealcluster.core.errors import TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import ActionType, Stops, action_key
@@ -23,7 +24,7 @@ from sealcluster.core.unknown import UNKNOWN, Answer, Unknown
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
-from sealcluster.rules.disruption import cordoned, is_drained, reason_not_to_disrupt
+from sealcluster.rules.disruption import reason_not_to_disrupt
 from sealcluster.rules.names import POWER, REACHABLE_API_SERVER
 from sealcluster.rules.power.proof import proven_system, reason_not_to_switch
 from sealcluster.rules.power.repair import has_absent_bmc, is_dead, is_overdue, is_own_host, still_needs_repair
@@ -204,7 +205,7 @@ def _wait_before_cut(view: ClusterView, host: HostView, outage: Outage) -> Wait 
     if view.hold is not None and not (outage.urgent and may_cycle_despite_hold(view)):  # the gate lets AWAIT_OFF pass
         return view.hold.waiting_for
     urgent = is_still_urgent(view, host, outage)
-    may_run_pods = not (urgent or is_dead(view, host) or is_drained(view, host))
+    may_run_pods = not (urgent or is_dead(view, host) or drain_of(view, host).holds_for(Purpose.MAINTENANCE))
     if may_run_pods and outage.drains:
         return waits.for_step("its drain", "maintenance", host.name)
     if may_run_pods and needs_drain(view, host) is UNKNOWN:
@@ -219,7 +220,9 @@ def is_drained_for_outage(view: ClusterView, host: HostView) -> bool:
     outage = view.state.outages.get(host.name)
     if outage is None or not outage.drains or host.set_aside or host.leaving:
         return False
-    return was_drained_for_maintenance(host) or (cordoned(view, host) and Activity.UPDATE not in host.activities)
+    return drained_for(host.entry) is Purpose.MAINTENANCE or (
+        drain_of(view, host).has_planned_cordon and Activity.UPDATE not in host.activities
+    )
 
 
 def step_after_freeing(outage: Outage) -> Step:

@@ -13,7 +13,7 @@ from sealcluster.core.images import version_numbers
 from sealcluster.core.journal_steps import ETCD_PATCH_JOB, INIT_SCRIPT, UPDATE_JOB, UPGRADE_JOB
 from sealcluster.core.upgrade_path import kubelet_skew
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.disruption import max_unavailable
+from sealcluster.rules.drains import max_unavailable
 
 
 @dataclass(frozen=True, slots=True)

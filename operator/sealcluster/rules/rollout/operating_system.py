@@ -7,6 +7,7 @@ driver. A reboot that the system asks for comes last.
 from sealcluster.api import Reboot
 from sealcluster.core import ops
 from sealcluster.core.digest import digest
+from sealcluster.core.drains import was_drained_in_boot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import HOST_SCRIPT_JOBS, TASK_JOB, kind_of_step
 from sealcluster.core.ops import Job
@@ -155,7 +156,7 @@ def _has_rebooted(host: HostView) -> bool:
     """
     if host.facts is None or host.entry is None:
         return False
-    was_drained_in_this_boot = host.entry.drained == host.facts.boot_id
+    was_drained_in_this_boot = was_drained_in_boot(host.entry, host.facts.boot_id)
     return not was_drained_in_this_boot and _has_rebooted_since_scripts(host)
 
 

@@ -5,10 +5,10 @@ after its drain, and `updating` from then on. An `unconfigured` host has other s
 host is `ahead` if it runs a newer Kubernetes than the spec asks for.
 """
 
+from sealcluster.core.drains import Purpose, drain_of, drained_for
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB, SETTINGS_JOB, UPDATE_JOB, UPGRADE_JOB
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.disruption import cordoned
 from sealcluster.rules.etcd.quota import quota_too_low
 from sealcluster.rules.host_scripts import due_scripts
 from sealcluster.rules.kubelet_settings import fields_that_need_a_drain
@@ -28,7 +28,7 @@ def needs_drain(view: ClusterView, host: HostView) -> bool:
         return True
     if host.name in view.updates.updating:
         return False
-    if host.entry is not None and host.entry.drained_for_update:
+    if drained_for(host.entry) is Purpose.UPDATE:
         return False
     return reason_for_os_work(view, host) is not None or bool(narrowing_settings(view, host))
 
@@ -61,8 +61,8 @@ def update_begun(view: ClusterView, host: HostView) -> bool:
         return False
     if _is_being_configured(view, host) or host.name in view.updates.updating:
         return True
-    is_drained = host.entry is not None and bool(host.entry.drained)
-    return is_drained or cordoned(view, host)
+    is_drained = drained_for(host.entry) is not None
+    return is_drained or drain_of(view, host).has_planned_cordon
 
 
 def _is_being_configured(view: ClusterView, host: HostView) -> bool:

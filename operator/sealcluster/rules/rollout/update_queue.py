@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from functools import cached_property, partial
 
-from sealcluster.core.activities import was_drained_for_maintenance
+from sealcluster.core.drains import Purpose, drain_of, drained_for
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
 from sealcluster.core.journal_steps import JOIN_JOB
@@ -13,16 +13,9 @@ from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.adoption.conversion import ready_for_conversion
 from sealcluster.rules.certificates import hosts_with_old_authorities
-from sealcluster.rules.disruption import (
-    cordoned,
-    first_obstacle,
-    max_unavailable,
-    names_in_maintenance,
-    reason_not_to_disrupt,
-    reason_not_to_drain,
-    unavailable_hosts,
-)
+from sealcluster.rules.disruption import first_obstacle, reason_not_to_disrupt
 from sealcluster.rules.distribute_registry import tree_ready
+from sealcluster.rules.drains import max_unavailable, names_in_maintenance, reason_not_to_drain, unavailable_hosts
 from sealcluster.rules.etcd.snapshots import update_awaiting_snapshot
 from sealcluster.rules.etcd.versions import needed_patch, waiting_for_member_patch
 from sealcluster.rules.host_scripts import script_in_doubt
@@ -63,7 +56,7 @@ class UpdateQueue:
         self.waiting = list(waiting)
         if self._closed_window is not None:
             # Outside a window, a reboot that a host asks for is no part of the plan: the spec is already applied.
-            self.waiting = [host for host in waiting if spec_changed(view, host) or cordoned(view, host)]
+            self.waiting = [host for host in waiting if spec_changed(view, host) or drain_of(view, host).has_planned_cordon]
 
         self._queue = sorted((*self.waiting, *replaced), key=self._position)
         self._control_plane_left = [host.name for host in (*begun, *self._queue) if host.is_control_plane]
@@ -125,7 +118,7 @@ class UpdateQueue:
                 continue
             waiting_for = first_obstacle(checks, host)
             # A drain that has begun keeps its place while it waits.
-            if not waiting_for or cordoned(self._view, host):
+            if not waiting_for or drain_of(self._view, host).has_planned_cordon:
                 self._updating.append(host.name)
                 self._unavailable[host.name] = None
             yield host, waiting_for
@@ -161,7 +154,7 @@ class UpdateQueue:
 
     def _wait_for_window(self, host: HostView) -> Wait | None:
         """Return the wait for a maintenance window. A host that is drained already need not wait."""
-        if self._closed_window is None or cordoned(self._view, host):
+        if self._closed_window is None or drain_of(self._view, host).has_planned_cordon:
             return None
         return waits.for_time("a maintenance window")
 
@@ -182,14 +175,14 @@ class UpdateQueue:
 
         A host that is being replaced or is drained already goes on, because a removal or other drains wait for it.
         """
-        if host.leaving or cordoned(self._view, host):
+        if host.leaving or drain_of(self._view, host).has_planned_cordon:
             return None
         return reason_to_await_network(self._view)
 
     def _wait_for_reconnection(self, host: HostView) -> Wait | None:
         """Return the wait for a kubelet that still depends on a single API server."""
         bound = self._bound_to_one_api_server
-        if not bound or cordoned(self._view, host):
+        if not bound or drain_of(self._view, host).has_planned_cordon:
             return None
         return waits.for_step(f"the kubelet of {bound[0].name} to reconnect", "rollout", action="reconnect")
 
@@ -301,12 +294,12 @@ def _awaits_drain_for_removal(view: ClusterView, host: HostView) -> bool:
 
     A leaving control-plane host does not count, because it may still wait for updates.
     """
-    removal_has_begun = host.entry is not None and host.entry.leaving
+    removal_has_begun = host.entry is not None and host.entry.has_begun_to_leave
     if not removal_has_begun or host.was_control_plane:
         return False
     if host.facts is None or view.node(host) is None:
         return False
-    return host.name not in view.drained
+    return Purpose.REMOVAL not in drain_of(view, host).purposes
 
 
 def reason_to_await_registry(view: ClusterView) -> Wait | None:
@@ -388,7 +381,7 @@ def update_order(view: ClusterView, host: HostView) -> UpdateOrder:
     etcd needs a patch come first, then those that an earlier update left unfinished or cordoned.
     """
     image = next_intermediate(view, host)
-    unfinished = earlier_update_failed(view, host) or cordoned(view, host)
+    unfinished = earlier_update_failed(view, host) or drain_of(view, host).has_planned_cordon
     return (
         not host.is_control_plane,
         image is None,
@@ -403,12 +396,11 @@ def _is_drained_for_update(view: ClusterView, host: HostView) -> bool:
     node = view.node(host)
     if node is None or not node.ready:
         return False
-    drained = host.entry.drained if host.entry is not None else ""
     # A host that is back from maintenance stays drained until its update, unless the gates of other hosts may need
     # its pods.
-    if was_drained_for_maintenance(host) and not view.spec.rollout.gates:
+    if drained_for(host.entry) is Purpose.MAINTENANCE and not view.spec.rollout.gates:
         return False
-    if cordoned(view, host) or drained:
+    if drain_of(view, host).has_planned_cordon or drained_for(host.entry):
         return True
     running = view.running.get(host.name)
     return running is not None and running.drains
@@ -423,7 +415,7 @@ def next_in_line(view: ClusterView) -> list[HostView]:
     update_is_under_way = bool(busy & (view.updates.outdated | view.updates.updating))
     if not update_is_under_way:
         return []
-    waiting = [host for host in outdated if host.name not in busy and not cordoned(view, host)]
+    waiting = [host for host in outdated if host.name not in busy and not drain_of(view, host).has_planned_cordon]
     waiting.sort(key=partial(update_order, view))
     if waiting and waiting[0].is_control_plane:
         return waiting[:1]

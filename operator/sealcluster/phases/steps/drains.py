@@ -1,11 +1,14 @@
-"""Drain a Node for its removal, its update or its maintenance."""
+"""Take a Node out of service, and put it back. No other module cordons, or writes the marks that `core.drains` reads."""
 
 from sealcluster.api import duration
 from sealcluster.api.conditions import Reason
+from sealcluster.core.activities import Activity
+from sealcluster.core.drains import Cordon, Purpose, drain_of, drained_for
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action
 from sealcluster.core.ports import DrainPods
+from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 
@@ -21,7 +24,67 @@ PROXY_STALL_SECONDS = 30.0
 """A rollout of kube-proxy that has not moved for this long holds up no drain: the drain may be part of its repair."""
 
 
-async def drain(context: Context, view: ClusterView, host: HostView, action: Action) -> None:
+async def take_out(context: Context, view: ClusterView, action: Action, purpose: Purpose, *, keeps_pods: bool = False) -> None:
+    """Drain the Node of the action's host for a maintenance, an update or a removal, and note that."""
+    host = view.hosts[action.host]
+    if purpose is Purpose.REMOVAL:  # its cordon is an action of its own
+        await _evict(context, view, host, action)
+        context.remember_drained(host.name)
+        return
+    if purpose is Purpose.MAINTENANCE and drained_for(host.entry) is purpose:  # a person has uncordoned it since
+        await _record(context, host, "")
+    if not keeps_pods:
+        await cordon(context, host)
+        await _evict(context, view, host, action)
+    boot_id = host.facts.boot_id if host.facts is not None else ""
+    await _record(context, host, MAINTENANCE if purpose is Purpose.MAINTENANCE else boot_id)
+
+
+async def drain_again(context: Context, view: ClusterView, host: HostView, action: Action) -> None:
+    """Evict the pods that a drained Node has taken since."""
+    await cordon(context, host)
+    await _evict(context, view, host, action)
+
+
+async def cordon(context: Context, host: HostView) -> None:
+    """Keep new pods off the host's Node."""
+    await context.executor.workload.set_unschedulable(host.name, value=True)
+
+
+async def cordon_for_repair(context: Context, view: ClusterView, host: HostView) -> None:
+    """Cordon the Node of a sick host. The record comes first, so that a new operator knows whose cordon it finds."""
+    drain = drain_of(view, host)
+    is_ours = Purpose.REPAIR in drain.purposes or drain.cordon is Cordon.NONE
+    begun = {"cordoned": is_ours, "interrupted_for": host.treatment.cause, "interrupted_at": view.now}
+    await context.executor.update_state(lambda state: state.with_treatment(host.name, **begun))
+    await cordon(context, host)
+
+
+async def put_back(context: Context, view: ClusterView, host: HostView, purpose: Purpose) -> None:
+    """End the drain for this purpose. The Node stays cordoned if a person has done that, or if other work still needs it."""
+    drain = drain_of(view, host)
+    if purpose is Purpose.REPAIR:
+        is_needed = not host.activities.isdisjoint((Activity.MAINTENANCE, Activity.REMOVAL, Activity.UPDATE))
+        if drain.cordon is Cordon.OURS and not is_needed:
+            await uncordon(context, host)
+        await context.executor.update_state(lambda state: state.with_treatment(host.name, cordoned=False))
+        return
+    if drained_for(host.entry):
+        await _record(context, host, "")
+    if drain.has_planned_cordon:
+        await uncordon(context, host)
+
+
+async def uncordon(context: Context, host: HostView) -> None:
+    """End our cordon of the host's Node."""
+    await context.executor.workload.set_unschedulable(host.name, value=False)
+
+
+async def _record(context: Context, host: HostView, mark: str) -> None:
+    await context.executor.update_state(lambda state: state.with_drained(host.name, mark))
+
+
+async def _evict(context: Context, view: ClusterView, host: HostView, action: Action) -> None:
     """Evict the pods of a host's Node, for one round of at most `DRAIN_ROUND` seconds.
 
     If pods are left, raise an error that names what blocks them. It is transient, so that another round follows, until
