@@ -1,22 +1,39 @@
-"""What to type instead of the commands and options that people know from sealos and kubectl."""
+"""What to type instead of the commands and options that people guess, or know from sealos and kubectl."""
 
 from __future__ import annotations
 
 _REMOVE = "take them out of spec.hosts with `sealcluster edit`"
 _IMAGES = "see `sealcluster image --help`, or use an image tool such as skopeo"
 _PASSWORD = "pass --password-file FILE or --ask-password; other users of this machine could read an argument"
+_MAINTENANCE = "set `maintenance: true` in the host's entry with `sealcluster edit`"
+_CERTIFICATES = (
+    "`sealcluster status` shows when certificates expire, and `sealcluster retry` renews those that are due; "
+    "for more names, add them to spec.certificates.extraSANs, then `sealcluster apply -f FILE`"
+)
+_UNINSTALL = "to clean all hosts, run `sealcluster delete NAME --reset`; to uninstall an add-on, set `mode: Remove` in its entry"
 
 COMMANDS = {
     "add": "repeat `sealcluster run` with the new addresses in --masters or --nodes",
     "init": "run `sealcluster run IMAGE… --masters ADDRESSES`",
     "join": "repeat `sealcluster run` with the new addresses in --masters or --nodes",
     "reset": "run `sealcluster delete NAME --reset`",
-    "cert": "add the names to spec.certificates.extraSANs, then `sealcluster apply -f FILE`",
     "scp": "put the file into an entry of spec.configs, or use scp",
     "create": "run `sealcluster run IMAGE… --masters ADDRESSES`, or `sealcluster apply -f FILE`",
     "get": "run `sealcluster list` or `sealcluster status NAME`",
     "describe": "run `sealcluster status NAME`",
     "login": "put the login into a Secret of type kubernetes.io/dockerconfigjson, and name it in spec.pullSecretRefs",
+    "install": "run `sealcluster run IMAGE… --masters ADDRESSES`; for an add-on, run `sealcluster run --with NAME`",
+    "backup": "run `sealcluster snapshots --take`; for backups in an S3 store, set spec.etcd.backup",
+    "uncordon": "take `maintenance: true` out of the host's entry with `sealcluster edit`",
+    "reboot": "set spec.rollout.reboot to IfRequired, and create /run/reboot-required on the host; it is drained first",
+    "approve": "run `sealcluster status NAME`, which says what waits for an approval and how to give it",
+    "remove": f"to remove hosts, {_REMOVE}; {_UNINSTALL}",
+    "scale": "add or remove entries of spec.hosts with `sealcluster edit`",
+    "diff": "run `sealcluster plan -f FILE`",
+    "ssh": "run `sealcluster exec --hosts HOST -- COMMAND`",
+    **dict.fromkeys(("cordon", "drain", "maintenance"), _MAINTENANCE),
+    **dict.fromkeys(("cert", "certs", "certificates", "renew"), _CERTIFICATES),
+    **dict.fromkeys(("destroy", "uninstall"), _UNINSTALL),
     **dict.fromkeys(("build", "images", "load", "pull", "push", "save", "tag"), _IMAGES),
 }
 
@@ -24,8 +41,8 @@ _OF_AN_OPERATOR = {
     "run": "to have an operator make the cluster, pipe `sealcluster gen` into `kubectl apply -f -`",
     "gen": "pass it to kubectl, with this output",
     "adopt": "pass it to kubectl, with the manifest that this command prints",
-    "edit": "a cluster of an outside operator is changed with `kubectl edit sealcluster`, or in Git",
-    "delete": "a cluster of an outside operator is deleted with `kubectl delete sealcluster`; spec.deletionPolicy decides on its hosts",
+    "edit": "in a management cluster, a SealCluster is changed with `kubectl edit sealcluster`, or in Git",
+    "delete": "in a management cluster, a SealCluster is deleted with `kubectl delete sealcluster`; spec.deletionPolicy decides on its hosts",
     "take-back": "only a self-managed cluster can be taken back, and the state directory leads to it",
 }
 """Why a command has no options for a management cluster."""
@@ -37,6 +54,7 @@ _OPTIONS = {
     "--pk": "pass --key FILE",
     "--pk-passwd": "pass --passphrase-file FILE",
     "--workers": "pass --nodes",
+    "--control-plane": "pass --masters",
     "--single": "pass one address to --masters, and no --nodes",
     "--debug": "pass -vv",
     "--ips": "pass --hosts",
@@ -47,6 +65,11 @@ _OPTIONS = {
     "apply --force": "pass --yes",
     "run --force": "omit it: `run` asks nothing, and repeats only what has changed",
     "run -f": "to use a manifest, run `sealcluster apply -f FILE`; `run` needs no --force",
+    "upgrade --dry-run": "pass --check",
+    "retry --dry-run": "run `sealcluster plan`",
+    "support -f": "pass --file for the archive to write",
+    "build -f": "pass --file for the archive to write",
+    "bundle -f": "pass --manifest for the SealCluster to read, and --file for the archive to write",
     "run --dry-run": "run `sealcluster gen` with the same arguments, then `sealcluster plan -f` on its output",
     **{
         f"{command} {option}": instead

@@ -139,7 +139,7 @@ class ClusterOptions:
     nodes: Annotated[list[str] | None, typer.Option(metavar="ADDRESSES", help="Workers, in the same form. A host can be in both.")] = None
     name: Annotated[
         str,
-        typer.Option("--name", "--cluster", metavar="NAME", help="Name of the cluster.", autocompletion=complete_cluster),
+        typer.Option("-c", "--name", "--cluster", metavar="NAME", help="Name of the cluster.", autocompletion=complete_cluster),
     ] = "default"
     user: Annotated[str | None, typer.Option("-u", "--user", metavar="USER", help="SSH user (default: root).")] = None
     port: Annotated[int | None, typer.Option(metavar="PORT", help="SSH port (default: 22).", min=1, max=65535)] = None
@@ -160,7 +160,7 @@ class ClusterOptions:
     ] = None
     add_ons: AddOnsOption = None
     self_managed: Annotated[
-        bool, typer.Option("--self-managed", help="Install the operator in the cluster, and hand the cluster over to it.")
+        bool, typer.Option("--self-managed", help="Add the operator to the images, so that the cluster manages itself.")
     ] = False
     values: Annotated[
         list[str] | None,
@@ -202,7 +202,10 @@ class WaitOptions:
 
     timeout: Annotated[
         str | None,
-        typer.Option(metavar="DURATION", help="Stop waiting after this time, such as 30m. An outside operator is awaited only with it."),
+        typer.Option(
+            metavar="DURATION",
+            help="Stop waiting after this time, such as 30m. Without it, an operator in a management cluster is not awaited.",
+        ),
     ] = None
     acknowledge_lost: Annotated[
         list[str] | None,
@@ -263,6 +266,10 @@ def warn_of_options(why: str, options: Mapping[str, object], remedy: str = "leav
 ClusterArgument = Annotated[
     str | None,
     typer.Argument(metavar="CLUSTER", help="Name of the cluster. Optional if there is only one.", autocompletion=complete_cluster),
+]
+ClusterInPlaceOfArgument = Annotated[
+    str | None,
+    typer.Option("-c", "--cluster", "--name", metavar="NAME", help="The same as the argument CLUSTER.", autocompletion=complete_cluster),
 ]
 ClusterOption = Annotated[
     str | None,

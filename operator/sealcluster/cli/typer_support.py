@@ -14,7 +14,8 @@ from typer.exceptions import TyperException
 from sealcluster.cli import habits
 from sealcluster.cli.context import TYPED, Context, make_context
 from sealcluster.cli.errors import print_message
-from sealcluster.cli.options import CommonOptions
+from sealcluster.cli.options import ClusterArgument, ClusterInPlaceOfArgument, CommonOptions
+from sealcluster.core.errors import invalid_spec
 
 
 def flatten_options(function: Callable[..., None]) -> Callable[..., None]:
@@ -22,6 +23,7 @@ def flatten_options(function: Callable[..., None]) -> Callable[..., None]:
 
     The function's own options come first in the help text, shared ones after them.
     The parameter `context` stands for `CommonOptions`, and gets the `Context` that is made from them.
+    The argument `cluster` can also be given as an option, so that `-c` works with every command.
     """
     hints = get_type_hints(function, include_extras=True)
     own: list[inspect.Parameter] = []
@@ -39,6 +41,9 @@ def flatten_options(function: Callable[..., None]) -> Callable[..., None]:
             shared += [_parameter(field, field_hints[field.name]) for field in fields(kind)]
         else:
             own.append(parameter.replace(annotation=kind, kind=inspect.Parameter.KEYWORD_ONLY))
+    has_cluster_argument = hints.get("cluster") == ClusterArgument
+    if has_cluster_argument:
+        own.append(inspect.Parameter("cluster_option", inspect.Parameter.KEYWORD_ONLY, default=None, annotation=ClusterInPlaceOfArgument))
     parameters = [*own, *shared]
 
     def command(**values: Any) -> None:
@@ -47,12 +52,23 @@ def flatten_options(function: Callable[..., None]) -> Callable[..., None]:
             grouped[name] = kind(**{field.name: values.pop(field.name) for field in fields(kind)})
         if has_context:
             grouped["context"] = make_context(values.pop("ctx"), grouped["context"])
+        if has_cluster_argument:
+            values["cluster"] = _named_cluster(values["cluster"], values.pop("cluster_option"))
         function(**values, **grouped)
 
     command.__name__, command.__doc__, command.__module__ = function.__name__, function.__doc__, function.__module__
     command.__annotations__ = {p.name: p.annotation for p in parameters}
     command.__signature__ = inspect.Signature(parameters)  # type: ignore[attr-defined]  # inspect reads it, typeshed does not know it
     return command
+
+
+def _named_cluster(argument: str | None, option: str | None) -> str | None:
+    """Returns the cluster that the argument or the option names. Raises TerminalError if they differ."""
+    if argument is None:
+        return option
+    if option not in (None, argument):
+        raise invalid_spec(f"reading --cluster: it names {option}, but the argument names {argument}", "pass only one of them")
+    return argument
 
 
 def _parameter(field: Field[Any], annotation: Any) -> inspect.Parameter:

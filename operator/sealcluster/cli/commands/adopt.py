@@ -34,7 +34,7 @@ def adopt(
     master: Annotated[
         str, typer.Option("--master", "--masters", metavar="ADDRESS", help="One control-plane host: IP or NAME, also with :PORT.")
     ],
-    name: Annotated[str, typer.Option("--name", "--cluster", metavar="NAME", help="Name of the SealCluster.")] = "default",
+    name: Annotated[str, typer.Option("-c", "--name", "--cluster", metavar="NAME", help="Name of the SealCluster.")] = "default",
     user: Annotated[str | None, typer.Option("-u", "--user", metavar="USER", help="SSH user (default: root).")] = None,
     port: Annotated[int | None, typer.Option(metavar="PORT", help="SSH port of all hosts (default: 22).", min=1, max=65535)] = None,
     bastion: Annotated[str | None, typer.Option(metavar="[USER@]HOST[:PORT]", help="SSH jump host, or a chain with commas.")] = None,

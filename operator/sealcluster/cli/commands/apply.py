@@ -11,7 +11,7 @@ from sealcluster.cli.context import Context
 from sealcluster.cli.input.manifests import read_manifests
 from sealcluster.cli.input.removals import confirm_removals
 from sealcluster.cli.input.request import Request
-from sealcluster.cli.managers.choice import recorded_manager
+from sealcluster.cli.managers.choice import recorded_manager, refuse_other_cluster
 from sealcluster.cli.options import (
     AcknowledgeData,
     LoginOptions,
@@ -38,6 +38,9 @@ def apply(
     yes: Annotated[bool, typer.Option("-y", "--yes", help="Approve the removal of hosts without a question.")] = False,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Change nothing and show the plan, as `plan -f` does.")] = False,
     acknowledge_data: AcknowledgeData = None,
+    name: Annotated[
+        str | None, typer.Option("-c", "--cluster", "--name", metavar="NAME", help="Refuse the manifest of any other cluster.")
+    ] = None,
 ) -> None:
     """Bring a cluster to the state that the manifest describes. Creates the cluster if it does not exist.
 
@@ -46,12 +49,13 @@ def apply(
     """
     if dry_run:
         warn_of_options("--dry-run changes nothing", {**given_options(wait), "--acknowledge-data": acknowledge_data})
-        plan(login, registries, management, output, context, file=file)
+        plan(login, registries, management, output, context, name, file)
         return
     refuse_options(
         "an operator's SealCluster is changed with kubectl or in Git", given_options(management), "run `kubectl apply`, or add --dry-run"
     )
     manifests = read_manifests(file)
+    refuse_other_cluster(manifests, name)
     manager = recorded_manager(context, manifests.cluster.name)
     records = manager.records
     by_run = records.is_made_by_run() and handover.load(records.directory) is None

@@ -31,7 +31,7 @@ def plan(
     """Show what SealCluster would do on each host, and what each step waits for. Connects to the hosts but changes nothing.
 
     With -f, shows what `apply` of that manifest would do, else the remaining steps of an existing cluster.
-    For a cluster of an outside operator, -f observes from this workstation, with the Secrets in the management cluster.
+    With a management cluster, -f observes from this workstation, with the operator's Secrets.
     """
     manager, request = manager_and_request(context, management, cluster, file, (login, registries))
     found = manager.plan(request, login, registries)

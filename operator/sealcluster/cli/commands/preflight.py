@@ -37,7 +37,7 @@ def preflight(
 ) -> None:
     """Run every check on every host and show all results. Changes nothing. Exits with code 3 if a check failed.
 
-    For a cluster of an outside operator and without -f, shows the operator's last report and connects to no host.
+    With a management cluster and without -f, shows the operator's last report and connects to no host.
     """
     manager, request = manager_and_request(context, management, cluster, file, (login, registries))
     name, (results, time, omitted) = manager.name, manager.preflight(request, login, registries)

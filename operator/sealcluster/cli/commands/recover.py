@@ -56,7 +56,7 @@ def recover(
         Path | None, typer.Option("-f", "--file", metavar="FILE", help="With --from-host: the manifest, if the host keeps no copy of it.")
     ] = None,
     name: Annotated[
-        str, typer.Option("--name", "--cluster", metavar="NAME", help="With --from-host: the name given to `run`.")
+        str, typer.Option("-c", "--name", "--cluster", metavar="NAME", help="With --from-host: the name given to `run`.")
     ] = "default",
     user: Annotated[str | None, typer.Option("-u", "--user", metavar="USER", help="With --from-host: SSH user (default: root).")] = None,
     bastion: Annotated[

@@ -27,6 +27,8 @@ def retry(
 ) -> None:
     """Resume with the manifest that was applied last, and retry failed steps at once. New credentials replace the stored ones.
 
+    It also repairs changes by hand, and renews certificates that are due. Run it regularly if no operator manages the cluster.
+
     With --kubeconfig, --context or -n, asks the operator of a management cluster to retry, and waits for it only with --timeout.
     """
     manager_of(context, management, cluster).retry(login, registries, wait, output.format, acknowledge_data or ())

@@ -23,7 +23,8 @@ def run(
     """Create a cluster on bare machines. For an existing cluster, resume, and add new images and hosts.
 
     Without a version, or with a minor one, the newest release that fits is written into the manifest; `upgrade` changes it later.
-    If the command is interrupted or fails, run it again: it resumes. If you correct it, what no host was changed for is forgotten.
+    If the command is interrupted or fails, run it again: it resumes. If you mistyped an address or an image, run the corrected
+    command: it drops the wrong entry, unless that has already changed a host.
     To remove hosts or images, use `edit`.
     """
     manager = recorded_manager(context, options.name)

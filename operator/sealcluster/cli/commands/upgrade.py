@@ -20,7 +20,7 @@ from sealcluster.cli.input.repository import Repository
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.input.text_files import display_name
 from sealcluster.cli.managers.base import Manager
-from sealcluster.cli.managers.choice import manager_and_request
+from sealcluster.cli.managers.choice import manager_and_request, refuse_other_cluster
 from sealcluster.cli.options import (
     ClusterArgument,
     Format,
@@ -83,7 +83,7 @@ def upgrade(
         return _Upgrade(manager, Request(applied, registries=registries, based_on=generation(applied)), state, output.format)
 
     if files:
-        raise typer.Exit(_upgrade_files(files, begin, wanted, output.format, check=check))
+        raise typer.Exit(_upgrade_files(files, cluster, begin, wanted, output.format, check=check))
     work = begin(None)
     choice = work.shown(work.search_or_resume(wanted, check=check))
     if check or choice.error is not None or not choice.changes:
@@ -93,7 +93,9 @@ def upgrade(
         work.apply(choice, wait, yes=yes)
 
 
-def _upgrade_files(paths: list[Path], begin: Callable[[Manifests], _Upgrade], wanted: Wanted | None, output: Format, *, check: bool) -> int:
+def _upgrade_files(
+    paths: list[Path], named: str | None, begin: Callable[[Manifests], _Upgrade], wanted: Wanted | None, output: Format, *, check: bool
+) -> int:
     """Writes the new versions into the files, if all are valid, and returns the exit code. A failed look-up stops only its own cluster."""
     repository = Repository(paths)
     for path, what, command in repository.unrendered:
@@ -101,6 +103,8 @@ def _upgrade_files(paths: list[Path], begin: Callable[[Manifests], _Upgrade], wa
         print_message(f"warning: {path} {what}, so versions that it sets stay", remedy)
     repository.require_clusters(paths)
     found = {name: repository.manifests(entry) for name, entry in repository.entries.items()}
+    for manifests in found.values():
+        refuse_other_cluster(manifests, named)
     for name, entry in repository.entries.items():
         with repository.collecting(entry.path, name):
             validated(entry.cluster.dump())

@@ -18,6 +18,8 @@ def select_hosts(cluster: SealCluster, *, hosts: str = "", roles: str = "") -> t
     """Returns the hosts with one of these names or addresses and one of these roles. Both are comma-separated; empty: all."""
     names = {word.strip() for word in hosts.split(",") if word.strip()}
     unknown = sorted(name for name in names if not any(name in (h.name, h.address) for h in cluster.spec.hosts))
+    if cluster.name in unknown:
+        raise invalid_spec(f"selecting hosts: {cluster.name} is the cluster, not one of its hosts", f"pass -c {cluster.name}")
     if unknown:
         raise invalid_spec(
             f"selecting hosts: {cluster.name} has no host {', '.join(unknown)}",

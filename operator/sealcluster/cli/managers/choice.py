@@ -47,6 +47,13 @@ def uses_management_cluster(context: Context, management: ManagementOptions, clu
     return context.program.startswith("kubectl") and (cluster not in local if cluster else not local)
 
 
+def refuse_other_cluster(manifests: Manifests, cluster: str | None) -> None:
+    """Raises TerminalError if the user has named another cluster than the manifest describes."""
+    if cluster not in (None, manifests.cluster.name):
+        message = f"reading the arguments: cluster {cluster} and the manifest of {manifests.cluster.name} cannot be combined"
+        raise invalid_spec(message, f"pass the manifest of {cluster}, or leave the name out")
+
+
 def manager_and_request(
     context: Context,
     management: ManagementOptions,
@@ -60,9 +67,8 @@ def manager_and_request(
     """
     if file is None:
         return manager_of(context, management, cluster), None
-    if cluster is not None:
-        raise invalid_spec(f"reading the arguments: cluster {cluster} and a manifest cannot be combined", "pass only one of them")
     manifests = file if isinstance(file, Manifests) else read_manifests(file)
+    refuse_other_cluster(manifests, cluster)
     name, namespace = manifests.cluster.name, manifests.cluster.metadata.namespace
     request = Request(manifests.cluster, manifests.referenced, *given)
     if not management.given:

@@ -214,7 +214,7 @@ def choose_cluster(root: Path, name: str | None) -> str:
     if len(names) == 1:
         return names[0]
     if names:
-        raise invalid_spec(f"choosing a cluster: there are several in {root}", f"name one of {', '.join(names)}")
+        raise invalid_spec(f"choosing a cluster: there are several in {root}", f"name one of {', '.join(names)} with -c")
     raise invalid_spec(
         f"choosing a cluster: there are none in {root}",
         "create one with `sealcluster run` or, if an operator manages the cluster, pass its namespace with -n",
