@@ -76,6 +76,26 @@ spec:
                       description: 'Revision of the recipe (scripts, and versions of containerd and other parts) by which
                         a built-in image is assembled. A change updates the hosts. Default: the newest one at the time when
                         ref was set.'
+                    minimumVersions:
+                      description: 'Later patches of the recipe''s containerd and runc, for the built-in Kubernetes. They
+                        update the hosts, unless the recipe has that version or a newer one. Default: the versions of the
+                        recipe.'
+                      properties:
+                        containerd:
+                          maxLength: 32
+                          type: string
+                          description: Release of containerd, such as 2.3.9.
+                          x-kubernetes-validations:
+                          - rule: self.matches("^v?(0|[1-9][0-9]{0,3})(\\.(0|[1-9][0-9]{0,3})){2}$")
+                            message: must be a release with three numbers, such as 1.5.4
+                        runc:
+                          maxLength: 32
+                          type: string
+                          description: Release of runc, such as 1.5.4.
+                          x-kubernetes-validations:
+                          - rule: self.matches("^v?(0|[1-9][0-9]{0,3})(\\.(0|[1-9][0-9]{0,3})){2}$")
+                            message: must be a release with three numbers, such as 1.5.4
+                      type: object
                     env:
                       additionalProperties:
                         maxLength: 4096
@@ -235,6 +255,8 @@ spec:
                       || self.ref.startsWith(''flannel:v'') || self.ref.startsWith(''kube-network-policies:v'') || self.ref.startsWith(''local-path:v'')
                       || self.ref.startsWith(''metallb:v'') || self.ref.startsWith(''metrics-server:v'') || self.ref.startsWith(''sealcluster:v'')
                       || self.ref.startsWith(''traefik:v'')'
+                  - message: minimumVersions is only for the built-in image kubernetes:vX.Y.Z
+                    rule: '!has(self.minimumVersions) || self.ref.startsWith(''kubernetes:v'')'
                 maxItems: 64
                 type: array
               pullSecretRefs:
@@ -2288,6 +2310,28 @@ spec:
                 type: string
                 description: Day from which the minor version of status.version gets no more fixes, such as 2027-10-28. Absent
                   if SealCluster does not know it.
+              runtime:
+                description: Versions of containerd and runc. Absent if the images do not tell them.
+                properties:
+                  containerd:
+                    description: Version of containerd.
+                    maxLength: 64
+                    type: string
+                  runc:
+                    description: Version of runc.
+                    maxLength: 64
+                    type: string
+                  hosts:
+                    description: Number of hosts that run both. A host does not count if it awaits an update of the images,
+                      does not answer, or has other binaries.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                required:
+                - containerd
+                - hosts
+                - runc
+                type: object
               endpoint:
                 maxLength: 256
                 type: string

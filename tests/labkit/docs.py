@@ -45,15 +45,22 @@ def place(path: Path, text: str, at: int) -> str:
     return f"{path.relative_to(ROOT)}:{text.count(chr(10), 0, at) + 1}"
 
 
-def blocks(path: Path) -> list[Block]:
-    """Returns the fenced blocks of a page without indentation."""
+def blocks(path: Path, heading: str = "") -> list[Block]:
+    """Returns the fenced blocks of a page, or of its section with this heading, without indentation."""
     text = path.read_text()
+    start = text.index(f"\n## {heading}\n") if heading else 0
+    end = f"{text}\n## ".index("\n## ", start + 1) if heading else len(text)
     found = []
-    for match in _FENCE.finditer(text):
+    for match in _FENCE.finditer(text, start, end):
         indent = len(match[1])
         body = "\n".join(line[indent:] for line in match[3].splitlines())
         found.append(Block(place(path, text, match.start()), match[2], body + "\n"))
     return found
+
+
+def section_blocks(page: str, heading: str, language: str = "sh") -> list[str]:
+    """Returns the texts of the blocks in one language, from a section of the manual."""
+    return [block.text for block in blocks(ROOT / "docs" / page, heading) if block.language == language]
 
 
 def documents(where: str, text: str) -> list[tuple[str, Any]]:

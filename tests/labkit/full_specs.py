@@ -21,7 +21,19 @@ VALUES = {
     ".endpoint.address": "192.0.2.10",
 }
 """The values of fields whose rules are more than a pattern."""
-TEXTS = ("word", "Word", "1h", "v1", "/word", "https://word.example", "0 22 * * 6", "ab" * 32, "age1" + "q" * 58, "word.example/word:v1")
+TEXTS = (
+    "word",
+    "Word",
+    "1h",
+    "v1",
+    "/word",
+    "https://word.example",
+    "0 22 * * 6",
+    "ab" * 32,
+    "age1" + "q" * 58,
+    "word.example/word:v1",
+    "1.5.4",
+)
 """Any other string is the first of these that matches its patterns."""
 
 

@@ -173,6 +173,7 @@ UNVARIED: Mapping[str, str] = {
     "images[].name": "another name is another add-on, and needs consent, as in entry_edits.py",
     **dict.fromkeys((f"certificates.{name}SecretRef" for name in ("ca", "etcd", "proxy")), "an edit takes effect only with a rotation"),
     "images[].recipe": "only built-in images have one",
+    "images[].minimumVersions": "only the built-in Kubernetes has them, as in test_minimum_versions.py",
     "images[].intermediateRefs": "it names the path itself",
     "images[].chart": "it only says how an image is packed, which the simulation does not run",
     "hosts[].address": _MOVES,

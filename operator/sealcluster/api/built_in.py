@@ -57,6 +57,15 @@ def add_on_sources(name: str) -> Mapping[str, Any]:
     return with_own_release(name, sources)
 
 
+@functools.lru_cache(maxsize=16)
+def kubernetes_files(revision: int) -> tuple[Mapping[str, Any], ...]:
+    """Return the downloads that a recipe of Kubernetes lists, and then those of earlier recipes. Revision 0 is the newest."""
+    folder = RECIPES / "kubernetes"
+    numbers = (number for number in reversed(revisions_in(folder)) if not revision or number <= revision)
+    sources = filter(Path.exists, (folder / f"r{number}/sources.yaml" for number in numbers))
+    return tuple(entry for file in sources for entry in yaml.safe_load(file.read_text("utf-8"))["kubernetes"]["files"])
+
+
 def own_version() -> str:
     """Return the version of this package, without `v`. It is that of its chart too."""
     return str(_chart_file("Chart.yaml")["appVersion"])

@@ -98,6 +98,22 @@ class ChartSettings(ApiModel):
     """Container images to leave out, with * for any text. Hosts pull them from their own registries."""
 
 
+PatchRelease = Annotated[
+    str,
+    matching(r"^v?(0|[1-9][0-9]{0,3})(\.(0|[1-9][0-9]{0,3})){2}$", "must be a release with three numbers, such as 1.5.4", max_length=32),
+]
+
+
+class MinimumVersions(ApiModel):
+    """Oldest patch releases of the container runtime that the hosts may run."""
+
+    containerd: PatchRelease | None = None
+    """Release of containerd, such as 2.3.9."""
+
+    runc: PatchRelease | None = None
+    """Release of runc, such as 1.5.4."""
+
+
 class ClusterImage(ApiModel):
     """Cluster image: a root file system with Kubernetes, a patch of the root file system, or an application."""
 
@@ -106,6 +122,11 @@ class ClusterImage(ApiModel):
             cel=" || ".join(["!has(self.recipe)", *(f"self.ref.startsWith('{prefix}')" for prefix in _BUILT_IN)]),
             holds=lambda image: image.recipe is None or image.ref.startswith(_BUILT_IN),
             message=f"recipe is only for the built-in images {forms('and')}",
+        ),
+        Rule(
+            cel="!has(self.minimumVersions) || self.ref.startsWith('kubernetes:v')",
+            holds=lambda image: image.minimum_versions is None or image.ref.startswith("kubernetes:v"),
+            message="minimumVersions is only for the built-in image kubernetes:vX.Y.Z",
         ),
     )
 
@@ -120,6 +141,10 @@ class ClusterImage(ApiModel):
     recipe: Annotated[int, Field(ge=1, le=999999)] | None = None
     """Revision of the recipe (scripts, and versions of containerd and other parts) by which a built-in image is assembled. A change
     updates the hosts. Default: the newest one at the time when ref was set."""
+
+    minimum_versions: MinimumVersions | None = None
+    """Later patches of the recipe's containerd and runc, for the built-in Kubernetes. They update the hosts, unless the recipe has that
+    version or a newer one. Default: the versions of the recipe."""
 
     env: Env = Field(default={})
     """Environment variables for this image's templates and commands. They override the variables in the image. spec.env and the env
@@ -157,6 +182,12 @@ class ClusterImage(ApiModel):
 
     chart: ChartSettings | None = None
     """Further settings, if ref names a Helm chart."""
+
+    @property
+    def minimums(self) -> dict[str, str]:
+        """The minimum versions without `v`, by name."""
+        given = self.minimum_versions.dump() if self.minimum_versions is not None else {}
+        return {name: version.removeprefix("v") for name, version in given.items()}
 
     @property
     def is_removed(self) -> bool:

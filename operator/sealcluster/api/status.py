@@ -275,6 +275,19 @@ class RemovalStatus(StatusModel):
     """Names of the hosts that would be drained and reset."""
 
 
+class RuntimeStatus(StatusModel):
+    """Container runtime of the cluster's image."""
+
+    containerd: Annotated[str, StringConstraints(max_length=MAX_VERSION)]
+    """Version of containerd."""
+
+    runc: Annotated[str, StringConstraints(max_length=MAX_VERSION)]
+    """Version of runc."""
+
+    hosts: Count
+    """Number of hosts that run both. A host does not count if it awaits an update of the images, does not answer, or has other binaries."""
+
+
 class NewerRecipe(StatusModel):
     """Newer recipe of a built-in image. Nothing changes until the image's entry in spec.images asks for it."""
 
@@ -462,6 +475,9 @@ class SealClusterStatus(StatusModel):
 
     end_of_life: Annotated[str, StringConstraints(max_length=10), Field(json_schema_extra={"format": "date"})] | None = None
     """Day from which the minor version of status.version gets no more fixes, such as 2027-10-28. Absent if SealCluster does not know it."""
+
+    runtime: RuntimeStatus | None = None
+    """Versions of containerd and runc. Absent if the images do not tell them."""
 
     endpoint: Short | None = None
     """URL at which an API server of the cluster was seen to answer."""

@@ -126,7 +126,8 @@ class ImageWork:
                 for warning in warnings:
                     print_message(f"warning: {warning}")
                 continue
-            for name, image in (await export.collect(build, ref, self.architectures, origin.recipe or self.recipe)).items():
+            images = await export.collect(build, ref, self.architectures, origin.recipe or self.recipe, origin.minimums)
+            for name, image in images.items():
                 if not name or found.setdefault(name, image) != image:
                     problem = f"another image is named {name} too" if name else "its image has no name"
                     raise invalid_spec(f"bundling {ref}: {problem}", "give it a name of its own, with `sealcluster image build --tag`")

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field
 
 from sealcluster.api.built_in import NAMES, add_on_sources
+from sealcluster.api.runtime_versions import RUNTIMES
 from sealcluster.core.images import ImageInfo, version_numbers
 from sealcluster.core.objects import MAX_TEXT
 
@@ -19,6 +20,8 @@ DEFAULT_NETWORK = "flannel:v0.28.11"
 """The pod network that `run` gives a new cluster."""
 RECIPE = "sealcluster.io/recipe"
 """Label of a built-in image with the revision of its recipe."""
+PATCHED = "sealcluster.io/patched-"
+"""With the name of a runtime, the label for a version that replaces that of the recipe."""
 UNPACKED = "sealcluster.io/unpacked"
 """Label of the image of a chart, with the container images that it names but that are not in it."""
 UNCERTAIN = "sealcluster.io/uncertain"
@@ -95,6 +98,8 @@ class Origin:
     scan: ChartScan | None = None
     previous: str = ""
     """For a chart whose settings have changed, the digest of its image so far. It stays unless a bundle has one that fits better."""
+    minimums: Mapping[str, str] = field(default_factory=dict)
+    """Minimum versions of containerd and runc, by name."""
 
 
 def built_from(inputs: Iterable[Input]) -> bytes:
@@ -118,11 +123,16 @@ def recipe_of(image: ImageInfo) -> int:
     return int(text) if re.fullmatch(r"[0-9]{1,6}", text) else 0
 
 
+def patches_of(image: ImageInfo) -> dict[str, str]:
+    """Return the versions of containerd and runc that the image has in place of its recipe's."""
+    return {name: image.labels[PATCHED + name] for name in RUNTIMES if PATCHED + name in image.labels}
+
+
 def origin_of(image: ImageInfo, asked: Origin) -> Origin:
     """How to get exactly this image again, which was resolved with `asked`."""
     if asked.docker_hub or not (recipe_of(image) or asked.scan):
         return asked
-    return Origin(recipe_of(image), {item.source: item.digest for item in inputs_of(image)})
+    return Origin(recipe_of(image), {item.source: item.digest for item in inputs_of(image)}, minimums=patches_of(image))
 
 
 def packing_warnings(name: str, image: ImageInfo) -> list[str]:

@@ -11,7 +11,8 @@ from dataclasses import dataclass, replace
 
 from sealcluster.api.built_in import add_on_name
 from sealcluster.api.images import ChartSettings, ClusterImage
-from sealcluster.core.builtin import OTHER_VALUES, UNCERTAIN, ChartScan, Origin, inputs_of, is_built_in, is_chart, recipe_of
+from sealcluster.api.runtime_versions import runtime_patches, versions_text
+from sealcluster.core.builtin import OTHER_VALUES, UNCERTAIN, ChartScan, Origin, inputs_of, is_built_in, is_chart, patches_of, recipe_of
 from sealcluster.core.digest import digest
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.state import ImageRecord, StateRecord
@@ -42,7 +43,21 @@ def request_for(state: StateRecord, image: ClusterImage, arch: str, provisional:
         latest = state.images.get(name)
         return _request(latest if latest and not latest.recipe else None, name, ref, arch, Origin(docker_hub=True))
     same_recipe = record is not None and image.recipe in (None, record.recipe)
-    return _request(record if same_recipe else None, name, ref, arch, Origin(image.recipe or 0))
+    record = _with_minimums(record if same_recipe else None, image.minimums, state.images.get(name))
+    return _request(record, name, ref, arch, Origin(image.recipe or 0, minimums=image.minimums))
+
+
+def _with_minimums(record: ImageRecord | None, minimums: Mapping[str, str], latest: ImageRecord | None = None) -> ImageRecord | None:
+    """Return the record for these minimum versions. If they need another image, it keeps the recipe: a fix of runc brings no other scripts."""
+    if record is None or not record.recipe:
+        return record
+    wanted = ImageRecord(record.ref, recipe=record.recipe, runtime_patches=runtime_patches(record.ref, record.recipe, minimums))
+    return next((known for known in (record, latest) if known is not None and _identity(known) == _identity(wanted)), wanted)
+
+
+def _identity(record: ImageRecord) -> tuple[object, ...]:
+    """Return what the record's images of all architectures have in common."""
+    return record.ref, record.recipe, record.runtime_patches
 
 
 def scan_digest(image: ClusterImage) -> str:
@@ -114,11 +129,11 @@ def scan_to_record(entry: ClusterImage, request: Request, image: ImageInfo, prov
     return provisional if UNCERTAIN in image.labels else scan_digest(entry)
 
 
-def step_request(record: ImageRecord | None, rootfs: ImageInfo, ref: str, arch: str) -> Request:
-    """How to ask for an image on the way to `rootfs`. A built-in one gets the same recipe."""
+def step_request(record: ImageRecord | None, rootfs: ImageInfo, ref: str, arch: str, minimums: Mapping[str, str]) -> Request:
+    """How to ask for an image on the way to `rootfs`. A built-in one gets the same recipe and minimum versions."""
     on_docker_hub = is_built_in(rootfs.ref) and not recipe_of(rootfs)
     recipe = recipe_of(rootfs) if is_built_in(rootfs.ref) else 0
-    return _request(record, rootfs.name, ref, arch, Origin(recipe, docker_hub=on_docker_hub))
+    return _request(_with_minimums(record, minimums), rootfs.name, ref, arch, Origin(recipe, docker_hub=on_docker_hub, minimums=minimums))
 
 
 def request_of_record(record: ImageRecord, name: str, arch: str) -> Request:
@@ -130,7 +145,7 @@ def request_of_record(record: ImageRecord, name: str, arch: str) -> Request:
 def request_again(image: ImageInfo) -> Request:
     """Return the request for exactly this image."""
     inputs = {item.source: item.digest for item in inputs_of(image)}
-    record = ImageRecord(image.ref, {image.arch: image.digest}, recipe_of(image), {image.arch: inputs})
+    record = ImageRecord(image.ref, {image.arch: image.digest}, recipe_of(image), {image.arch: inputs}, runtime_patches=patches_of(image))
     return request_of_record(record, image.name, image.arch)
 
 
@@ -143,14 +158,16 @@ def is_known_application(state: StateRecord, entry: ClusterImage) -> bool:
 
 def settings_of(entry: ClusterImage) -> str:
     """Return what chooses the content of an entry's image besides its reference."""
-    return str(entry.recipe) if entry.recipe else scan_digest(entry)
+    chosen = str(entry.recipe) if entry.recipe else scan_digest(entry)
+    return " ".join(filter(None, (chosen, versions_text(entry.minimums))))
 
 
 def recorded(record: ImageRecord | None, image: ImageInfo, arch: str, scan: str = "", description: str = "") -> ImageRecord:
-    """The record with this image. What it had for other architectures stays if reference and recipe are the same."""
+    """The record with this image. What it had for other architectures stays if it was made in the same way."""
     recipe = recipe_of(image) if is_built_in(image.ref) else 0
-    if record is None or (record.ref, record.recipe, record.scan) != (image.ref, recipe, scan):
-        record = ImageRecord(image.ref, recipe=recipe, scan=scan)
+    new = ImageRecord(image.ref, recipe=recipe, scan=scan, runtime_patches=patches_of(image) if recipe else {})
+    if record is None or (_identity(record), record.scan) != (_identity(new), scan):
+        record = new
     inputs = {arch: {item.source: item.digest for item in inputs_of(image)}} if recipe or scan else {}
     if description:
         record = replace(record, descriptions={**record.descriptions, arch: description}, application=image.type == "application")
@@ -165,14 +182,14 @@ def _record_for(state: StateRecord, image: ClusterImage, arch: str) -> ImageReco
         is_changed = latest is not None and latest.ref != image.ref
         former = (record for record in state.former_rootfs.values() if is_changed and record.ref == image.ref)
         return next(former, latest)
-    same_image = latest is not None and (latest.ref, latest.recipe) == (ran.ref, ran.recipe)
+    same_image = latest is not None and _identity(latest) == _identity(ran)
     return latest if same_image and arch not in ran.digests else ran
 
 
 def _request(record: ImageRecord | None, name: str, ref: str, arch: str, new: Origin) -> Request:
     if record is None or record.ref != ref:
         return Request(name, ref, "", new if is_built_in(ref) else None)
-    origin = Origin(record.recipe, record.inputs.get(arch, {}), docker_hub=not record.recipe)
+    origin = Origin(record.recipe, record.inputs.get(arch, {}), docker_hub=not record.recipe, minimums=record.runtime_patches)
     description = record.descriptions.get(arch, "")
     return Request(name, ref, record.digests.get(arch, ""), origin if is_built_in(ref) else None, description=description)
 

@@ -67,7 +67,7 @@ class Supplied:
     ref: str
     arch: str
     settings: str
-    """What else chose its content: the recipe that the entry names, or the settings of a chart."""
+    """What else chose its content: the recipe and minimum versions that the entry names, or the settings of a chart."""
     description: str
 
 

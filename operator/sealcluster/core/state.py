@@ -70,6 +70,7 @@ _ONLY_IF_SET = frozenset(
         "futile_at",
         "interrupted_for",
         "interrupted_at",
+        "runtime_patches",
         "serial_number",
         "system_digest",
         "token_secrets",
@@ -272,6 +273,8 @@ class ImageRecord(Record):
     """SHA-256 (hex) of the description that hosts keep of the image, by architecture (`core.kept_images`)."""
     application: bool = False
     """True if the image is known to be an application. It is recorded together with a description."""
+    runtime_patches: Mapping[str, str] = field(default_factory=dict)
+    """The versions of containerd and runc that replace those of the recipe, by name."""
 
     def description_of(self, image: ImageInfo, arch: str) -> str:
         """Return the digest of the image's description; empty if this is the record of another image, or has none."""

@@ -10,8 +10,9 @@ from functools import partial
 from sealcluster.api import SUPPLIED_IMAGES_ANNOTATION, ClusterImage, SealClusterSpec
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import IMAGES, worded
+from sealcluster.api.runtime_versions import unusable_minimums
 from sealcluster.core.builtin import collision, is_built_in, recipe_of
-from sealcluster.core.errors import SealError, TerminalError
+from sealcluster.core.errors import SealError, TerminalError, invalid_spec
 from sealcluster.core.image_records import (
     Request,
     is_known_application,
@@ -20,6 +21,7 @@ from sealcluster.core.image_records import (
     request_for,
     request_of_record,
     scan_to_record,
+    settings_of,
     step_request,
 )
 from sealcluster.core.images import ImageInfo, version_numbers
@@ -134,6 +136,7 @@ class ImageResolver:
             except SealError as error:
                 await self._go_on_without(entry, error, entries, arch, pull)
                 continue
+            _require_minimums(entry, info)
             entries.images.append(info)
             entries.scans[info.name] = scan_to_record(entry, request, info, provisional)
         if entries.errors and _rootfs(entries.images) is None:
@@ -255,6 +258,7 @@ class ImageResolver:
                 reason=Reason.UPGRADE_NOT_SUPPORTED,
                 remedy=worded("set the reference in {} to an image of {} or newer", IMAGES, state.version),
             )
+        minimums = self._entry_of(rootfs).minimums
         needed = minors_between(state.version, (), rootfs.version)
         if _has_recorded_ref(state, rootfs) and set(needed) <= state.upgrade_path.keys():
             chosen = dict(_path_references(state))
@@ -262,10 +266,13 @@ class ImageResolver:
             chosen = await self._choose_path(rootfs, arch, access, pull)
         path = []
         for number, ref in chosen.items():
-            info = await pull(step_request(state.upgrade_path.get(number), rootfs, ref, arch))
+            info = await pull(step_request(state.upgrade_path.get(number), rootfs, ref, arch, minimums))
             _require_rootfs(info, number)
             path.append(info)
         return tuple(sorted(path, key=lambda info: version_numbers(info.version)))
+
+    def _entry_of(self, image: ImageInfo) -> ClusterImage:
+        return next(entry for entry in self._observer.desired.spec.images if entry.name == image.name)
 
     async def _choose_path(self, rootfs: ImageInfo, arch: str, access: Access, pull: _Pull) -> dict[str, str]:
         """Return the reference of an image for each minor version that the upgrade passes through.
@@ -277,11 +284,11 @@ class ImageResolver:
         wanted = minors_between(running, kubelets, rootfs.version)
         if not wanted:
             return {}
-        entry = next(image for image in self._observer.desired.spec.images if image.name == rootfs.name)
+        entry = self._entry_of(rootfs)
         found = {}
         supplied = [image.ref for image in self._sources.supplied(rootfs.name, arch)]
         for ref in (*(supplied if rootfs.ref in supplied else ()), *entry.intermediate_refs):
-            info = await pull(step_request(None, rootfs, str(ref), arch))
+            info = await pull(step_request(None, rootfs, str(ref), arch, entry.minimums))
             _require_rootfs(info)
             found[minor(info.version)] = info.ref
         if not found.keys() >= set(wanted):
@@ -315,6 +322,15 @@ def _rootfs(images: Iterable[ImageInfo]) -> ImageInfo | None:
     return next((image for image in images if image.type == "rootfs"), None)
 
 
+def _require_minimums(entry: ClusterImage, image: ImageInfo) -> None:
+    """Raise TerminalError if the image cannot meet the entry's minimum versions. Validation does not know which recipe a cluster keeps."""
+    field_name = f"minimumVersions of {entry.name} in spec.images"
+    if entry.minimums and not recipe_of(image):
+        raise invalid_spec(f"{field_name}: this cluster takes {entry.ref} from Docker Hub", "set recipe too, to get the built-in image")
+    for _, message in unusable_minimums(entry.ref, recipe_of(image), entry.minimums):
+        raise invalid_spec(f"{field_name}: {message}", "correct it, or set a newer recipe there")
+
+
 def _require_rootfs(info: ImageInfo, number: str = "") -> None:
     """Raise TerminalError unless this is a rootfs image of this minor version (default: any)."""
     if info.type == "rootfs" and number in ("", minor(info.version)):
@@ -331,8 +347,8 @@ def _references(spec: SealClusterSpec, texts: Mapping[tuple[str, str, str], str]
     """Return the name of each image in the spec, with a text of everything that selects its content."""
     references = []
     for image in spec.images:
-        if image.recipe:
-            references.append((str(image.name), f"{image.ref} recipe {image.recipe}"))
+        if image.recipe or image.minimums:
+            references.append((str(image.name), f"{image.ref} {settings_of(image)}"))
         else:
             references.append((str(image.name), image.ref + provisional_digest(image, texts)))
     return tuple(references)

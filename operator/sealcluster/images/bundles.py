@@ -6,7 +6,9 @@ from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from sealcluster.core.builtin import ChartScan, Origin, is_built_in, is_chart
+from sealcluster.api.runtime_versions import runtime_patches, versions_text
+from sealcluster.core.builtin import KUBERNETES, ChartScan, Origin, is_built_in, is_chart, patches_of, recipe_of
+from sealcluster.core.images import ImageInfo
 from sealcluster.core.upgrade_path import newest_patches
 from sealcluster.images.errors import ImageNotFound, InvalidReference
 from sealcluster.images.layers.archive import Archive, find_archive
@@ -39,6 +41,12 @@ def bundled(settings: ImageSettings) -> list[ArchiveReference]:
 def named(images: Iterable[ArchiveReference], ref: str) -> list[ArchiveReference]:
     """Return the images that a reference names, in whichever way it is written."""
     return [image for image in images if _full_name(image.image) == _full_name(ref)]
+
+
+def fits(image: ImageInfo, ref: str, origin: Origin) -> bool:
+    """Return True if a bundled built-in image has the recipe, and the containerd and runc, that a build would give it."""
+    recipe = recipe_of(image)
+    return origin.recipe in (0, recipe) and patches_of(image) == runtime_patches(ref, recipe, origin.minimums)
 
 
 def chart_name(ref: str, scan: ChartScan) -> str:
@@ -81,16 +89,20 @@ def patches_beside(ref: ArchiveReference, settings: ImageSettings) -> dict[str, 
     return {number: str(image) for number, image in patches(images_in(ref, settings), ref.image).items()}
 
 
-def lacking(settings: ImageSettings, ref: str, arch: str, digest: str, recipe: int) -> ImageNotFound:
+def lacking(settings: ImageSettings, ref: str, arch: str, digest: str, origin: Origin) -> ImageNotFound:
     """Return the error for a built-in image or a chart that none of the archives has. Blocking."""
     if settings.mirror.none:
         remedy = "bring it into the cluster with the command line: sealcluster retry --mirror BUNDLE"
         return ImageNotFound(f"pulling {ref}: the mirror setting is none, so no source is asked", remedy=remedy)
     names = sorted({image.image for image in bundled(settings)})
+    recipe, runtimes = origin.recipe, runtime_patches(ref, origin.recipe, origin.minimums)
     wanted = f"for {arch}" + (f" by recipe {recipe}" if recipe else "") + (f" with digest {digest}" if digest else "")
-    remedy = f"add an archive that `sealcluster image bundle {ref} --arch {arch}{f' --recipe {recipe}' if recipe else ''}` has written"
-    if is_chart(ref):
-        remedy = f"add an archive that `sealcluster image bundle --manifest FILE --arch {arch}` has written"
+    if runtimes:
+        wanted += f" with {versions_text(runtimes)}"
+    content = "--manifest FILE" if runtimes or is_chart(ref) else ref
+    remedy = f"add an archive that `sealcluster image bundle {content} --arch {arch}{f' --recipe {recipe}' if recipe else ''}` has written"
+    if ref in names and ref.startswith(f"{KUBERNETES}:"):
+        remedy += "; one that was written for other minimumVersions does not count"
     return ImageNotFound(
         f"pulling {ref}: {', '.join(settings.mirror.archives)} has no such image {wanted}; it contains {', '.join(names) or 'no named image'}",
         remedy="keep the archive that the cluster got this image from in the mirror setting" if digest else remedy,

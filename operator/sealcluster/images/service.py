@@ -14,7 +14,7 @@ from typing import TypeVar, TypeVarTuple
 from weakref import WeakValueDictionary
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core.builtin import OTHER_VALUES, UNCERTAIN, Origin, is_built_in, is_chart, origin_of, recipe_of
+from sealcluster.core.builtin import OTHER_VALUES, UNCERTAIN, Origin, is_built_in, is_chart, origin_of
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.ports import Progress, PullAuth
@@ -250,11 +250,11 @@ class ImageService:
             # Without a digest, archives come before the store: a file may have been replaced.
             if digest and (info := await builder.known_image(build, ref, arch, digest, origin)):
                 return info
-            if info := await self._from_bundles(build, ref, arch, digest, origin.recipe):
+            if info := await self._from_bundles(build, ref, arch, digest, origin):
                 await builder.remember(build, ref, arch, digest, origin, info)
                 return info
             if self._settings.mirror.only_archives:
-                raise await self._run(bundles.lacking, self._settings, ref, arch, digest, origin.recipe)
+                raise await self._run(bundles.lacking, self._settings, ref, arch, digest, origin)
             # The downloads are protected only until the image is assembled. Then its record protects what it needs.
             async with self.build_context(ref, build.auth) as temporary:
                 info = await builder.built_in_image(replace(temporary, meter=build.meter), ref, arch, digest, origin)
@@ -270,7 +270,7 @@ class ImageService:
             if info := await known_chart_image(build, ref, arch, digest, origin):
                 return info
             if self._settings.mirror.only_archives:
-                raise await self._run(bundles.lacking, self._settings, ref, arch, digest, 0)
+                raise await self._run(bundles.lacking, self._settings, ref, arch, digest, origin)
             return await chart_image(build, ref, arch, digest, origin)
 
     async def _bundled_chart(self, build: BuildContext, ref: str, arch: str, digest: str, origin: Origin) -> ImageInfo | None:
@@ -281,12 +281,12 @@ class ImageService:
                 return info if choice.fits else replace(info, labels={**info.labels, UNCERTAIN: OTHER_VALUES})
         return None
 
-    async def _from_bundles(self, build: BuildContext, ref: str, arch: str, digest: str, recipe: int = 0) -> ImageInfo | None:
-        """The image from the first archive in the mirror setting that has it, with this digest and recipe if any are given."""
+    async def _from_bundles(self, build: BuildContext, ref: str, arch: str, digest: str, origin: Origin | None = None) -> ImageInfo | None:
+        """The image from the first archive in the mirror setting that has it, with this digest and origin if any are given."""
         for image in bundles.named(await self._run(bundles.bundled, self._settings), ref):
             with suppress(ImageNotFound, ArchMismatch):  # another archive may have the right one
                 info = await self._from_archive(build, ref, image, arch, digest)
-                if recipe in (0, recipe_of(info)):
+                if origin is None or bundles.fits(info, ref, origin):
                     return info
         return None
 

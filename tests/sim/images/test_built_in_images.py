@@ -105,6 +105,8 @@ def test_a_short_name_that_an_earlier_release_pulled_from_docker_hub_keeps_that_
         sim.images.resolve = resolve
         assert (await update_the_operator(sim)).ready
         assert (record(sim), sim.work()) == (pulled, {})
+        sim.submit(cluster("m1", images=images(minimumVersions={"runc": "1.5.4"})))
+        await sim.until(lambda report: any("from Docker Hub" in problem.message for problem in report.problems))
 
     simulate(cluster("m1", images=images()), scenario)
 

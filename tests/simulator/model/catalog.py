@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
 from sealcluster.core.add_ons import ADD_ON
-from sealcluster.core.builtin import BUILT_FROM, RECIPE, Input, built_from
+from sealcluster.core.builtin import BUILT_FROM, PATCHED, RECIPE, Input, built_from, inputs_of
 from sealcluster.core.images import ImageInfo, Part, RegistryTree
 from sealcluster.images.builtin.recipe import load_recipe
 from sealcluster.images.manifest import MANIFEST_TYPES
@@ -174,6 +174,20 @@ def built_in(ref: str, arch: str, recipe: int, haproxy: str) -> Built:
     digest = "sha256:" + hashlib.sha256(f"{built.info.digest} {recipe} {haproxy}".encode()).hexdigest()
     labels = {**built.info.labels, RECIPE: str(recipe)}
     return replace(built, info=replace(built.info, digest=digest, labels=labels, small_files={BUILT_FROM: listed.decode()}))
+
+
+def with_runtimes(built: Built, patches: Mapping[str, str]) -> Built:
+    """The built-in Kubernetes with later patches of containerd or runc."""
+    if not patches:
+        return built
+    info, content = built.info, dict(built.content)
+    versions = {"containerd": "2.3.7", "runc": "1.5.3", **patches}
+    part = _part("runtime", {f"runtime/{name}": version.encode() for name, version in versions.items()}, content)
+    listed = built_from([*inputs_of(info), *(Input(name, version, f"{name}/{version}", part.digest) for name, version in versions.items())])
+    digest = "sha256:" + hashlib.sha256(f"{info.digest} {part.digest}".encode()).hexdigest()
+    labels = {**info.labels, **{PATCHED + name: version for name, version in patches.items()}}
+    info = replace(info, digest=digest, labels=labels, parts=(*info.parts, part), small_files={BUILT_FROM: listed.decode()})
+    return replace(built, info=info, content=content)
 
 
 def patch(ref: str, name: str, arch: str = "amd64", *, files: Mapping[str, bytes], scripts: Mapping[str, str] | None = None) -> Built:

@@ -13,12 +13,13 @@ from pathlib import Path
 
 from sealcluster.api.built_in import add_on_name
 from sealcluster.api.conditions import Reason
+from sealcluster.api.runtime_versions import runtime_patches
 from sealcluster.core.builtin import RECIPE, Origin, is_built_in
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.ports import Progress, PullAuth
 from sealcluster.core.upgrade_path import minor, newest_patches
-from simulator.model.catalog import HAPROXY, Built, application, built_in, rootfs
+from simulator.model.catalog import HAPROXY, Built, application, built_in, rootfs, with_runtimes
 from simulator.model.timing import Timing
 
 ROOTFS = "registry.example/kubernetes:v1.34.4"
@@ -28,6 +29,8 @@ CNI = "registry.example/cni:v1"
 FLANNEL = "registry.example/flannel:v0.28.11"
 """The built-in pod network, as `image build` pushes it. Ready waits until that is seen to work."""
 HELLO = "registry.example/hello:v1"
+LATER_RUNTIMES = {"1.5.4", "2.3.8"}
+"""The releases of runc and containerd that exist after those of the first recipe."""
 
 
 class ModelImages:
@@ -97,8 +100,7 @@ class ModelImages:
                 f"pulling {ref}: 503 Service Unavailable", reason=Reason.IMAGE_PULL_FAILED, remedy="no action needed: the pull is retried"
             )
         if is_built_in(ref) and not add_on_name(ref) and not (origin and origin.docker_hub):
-            asked = origin or Origin()
-            self.add(built_in(ref, arch, asked.recipe or self.recipe, asked.inputs.get(HAPROXY, self.haproxy)))
+            self.add(self._build(ref, arch, origin or Origin()))
             if digest not in ("", self.images[ref, arch].info.digest):
                 raise TerminalError(f"building {ref}: the result is not {digest}", reason=Reason.IMAGE_CORRUPT)
         if not any(known == ref for known, _ in self.images):
@@ -118,6 +120,13 @@ class ModelImages:
         self._records[ref, arch, built.info.digest, bool(auth.auths)] = built
         self._store |= built.content
         return self._hold(built, name, user)
+
+    def _build(self, ref: str, arch: str, origin: Origin) -> Built:
+        recipe = origin.recipe or self.recipe
+        patches = runtime_patches(ref, recipe, origin.minimums)
+        if not set(patches.values()) <= LATER_RUNTIMES:
+            raise TerminalError(f"building {ref}: the source has no {patches}", reason=Reason.IMAGE_NOT_FOUND, remedy="correct the version")
+        return with_runtimes(built_in(ref, arch, recipe, origin.inputs.get(HAPROXY, self.haproxy)), patches)
 
     def _ask_source(self, ref: str) -> None:
         self.requests += 1

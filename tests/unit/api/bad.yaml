@@ -43,6 +43,7 @@ bad:
 - {name: the only control-plane host in maintenance, spec: {hosts: [{name: m1, address: 10.0.0.1, roles: [control-plane], maintenance: true}]}, field: spec.hosts, says: more than half of them must stay}
 - {name: maintenance as text, spec: {hosts: [{name: m1, address: 10.0.0.1, roles: [control-plane], maintenance: "no"}]}, field: "spec.hosts[0].maintenance"}
 # images
+- {name: minimum versions of an image in a registry, spec: {images: [{name: k, ref: "registry.example/kubernetes:v1.34.4", minimumVersions: {runc: 1.5.4}}]}, field: "spec.images[0]", says: minimumVersions is only for the built-in image}
 - {name: recipe of an image in a registry, spec: {images: [{name: k, ref: "registry.example/kubernetes:v1.34.4", recipe: 1}]}, field: "spec.images[0]", says: recipe is only for the built-in images}
 - {name: no images, spec: {images: null}, field: spec.images}
 - {name: empty list of images, spec: {images: []}, field: spec.images}

@@ -162,6 +162,13 @@ class Upstream(Registry):
             content = files({member: self.program(member.rpartition("/")[2], "", arch) for member in members})
             self.add_file(address, stored_gzip(content), suffix)
 
+    def add_runc(self, version: str) -> str:
+        """Publishes a further release of runc for amd64, and returns the address of its binary."""
+        runc = f"github.com/opencontainers/runc/releases/download/v{version}/runc"
+        self.files[f"{runc}.amd64"] = binary = self.program("runc", version, "amd64")
+        self.files[f"{runc}.sha256sum"] = f"{sha(binary)}  runc.amd64\n".encode()
+        return f"{runc}.amd64"
+
     def add_flannel(self, version: str = "v0.28.11") -> None:
         self.add_container(f"ghcr.io/flannel-io/flannel:{version}")
         self.add_container("ghcr.io/flannel-io/flannel-cni-plugin:v1.10.0-flannel1")

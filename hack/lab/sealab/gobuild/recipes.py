@@ -133,12 +133,15 @@ RECIPES: tuple[Recipe, ...] = (
         flags=_QUICK,
         borrowed={"flanneld/main.go": Borrowed(_FLANNEL, "main.go", ("backend/tencentvpc", "backend/udp"))},
     ),
-    Recipe(
-        module="node",
-        version="v1.5.3",
-        commands={"runc": "github.com/opencontainers/runc"},
-        flags=(*_QUICK, "-tags=netgo,osusergo,seccomp,urfave_cli_no_docs"),
-        library="seccomp",
+    *(
+        Recipe(
+            module=module,
+            version=version,
+            commands={"runc": "github.com/opencontainers/runc"},
+            flags=(*_QUICK, "-tags=netgo,osusergo,seccomp,urfave_cli_no_docs"),
+            library="seccomp",
+        )
+        for module, version in (("node", "v1.5.3"), ("runc", "v1.5.4"))
     ),
     Recipe(
         module="cni",

@@ -15,7 +15,7 @@ from sealab.command import progress
 from sealab.debian import require_tools
 from sealab.errors import LabError
 from sealab.gobuild import origin
-from sealab.mirror import add_ons, cilium, cloudnative_pg, files, images, operator_sources
+from sealab.mirror import add_ons, cilium, cloudnative_pg, files, images, later_runc, operator_sources
 from sealab.paths import CACHE, locked
 from sealab.versions import HELM_4, minor
 
@@ -91,6 +91,8 @@ def _parts(ref: str, *, arm64: bool, upgrades: bool = True) -> list[_Part]:
         return [_Part("flannel", [*containers.inputs(), *others], lambda folder: images.write_flannel(folder, others))]
     if name == operator_sources.NAME:
         return [_Part(name, operator_sources.inputs(), operator_sources.write)]
+    if ref == later_runc.REF:
+        return [_Part(name, [origin(name, version), Path(later_runc.__file__).read_text()], later_runc.write)]
     if name == "cilium":
         return [_Part(name, cilium.inputs(), cilium.write)]
     if name == cloudnative_pg.NAME:
@@ -98,7 +100,7 @@ def _parts(ref: str, *, arm64: bool, upgrades: bool = True) -> list[_Part]:
     if name in add_ons.ADD_ONS:
         return [_Part(name, add_ons.inputs(name), add_ons.ADD_ONS[name][1])]
     if name != "kubernetes" or not version:
-        known = ("kubernetes:VERSION", FLANNEL, "cilium", operator_sources.NAME, *add_ons.ADD_ONS, cloudnative_pg.NAME)
+        known = ("kubernetes:VERSION", FLANNEL, "cilium", operator_sources.NAME, *add_ons.ADD_ONS, cloudnative_pg.NAME, later_runc.REF)
         raise LabError(f"preparing the mirror for {ref}: it has only {', '.join(known)}")
     tools = ("containerd", "runc", "helm") if upgrades else ("containerd", "runc")
     parts = [

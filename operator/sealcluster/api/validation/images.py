@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator, Mapping
 
 from sealcluster.api.field_errors import FieldError
+from sealcluster.api.runtime_versions import unusable_minimums
 from sealcluster.api.spec import SealClusterSpec
 
 _VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
@@ -16,6 +17,8 @@ def image_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
     for index, image in enumerate(spec.images):
         if _repository_name(image.ref) == "k3s":
             yield FieldError(f"spec.images[{index}].ref", "k3s images are not supported: use a kubernetes image")
+        for name, message in unusable_minimums(image.ref, image.recipe or 0, image.minimums):
+            yield FieldError(f"spec.images[{index}].minimumVersions.{name}", message)
         yield from env_errors(image.env, f"spec.images[{index}].env")
     yield from env_errors(spec.env, "spec.env")
     names = {image.name for image in spec.images}

@@ -30,7 +30,7 @@ def bundle_content(file: Path) -> tuple[list[tuple[str, Origin]], PullAuth]:
             if isinstance(parse_reference(ref), ArchiveReference):
                 print_message(f"warning: {ref} is not bundled, because the cluster reads that file itself; take it to the site too")
             else:
-                content.append((ref, Origin(entry.recipe or 0)))
+                content.append((ref, Origin(entry.recipe or 0, minimums=entry.minimums)))
     return content, _logins(manifests)
 
 

@@ -141,6 +141,7 @@ def lines(shown: StatusView, most: int = 0) -> list[str]:
         found += filter(None, (shown.note, "; ".join(filter(None, (shown.presence.message, shown.presence.remedy)))))
     if shown.busy:
         found.append(f"{shown.busy} is changing this cluster")
+    found += _runtime(status)
     found += _dates(status)
     found += [f"warning: {warning}" for warning in status.warnings or ()]
     if status.add_ons:
@@ -150,6 +151,13 @@ def lines(shown: StatusView, most: int = 0) -> list[str]:
     if status.last_failure is not None:
         found += ["", "last failure", *_failure(status.last_failure, shown.audience)]
     return found
+
+
+def _runtime(status: SealClusterStatus) -> list[str]:
+    runtime = status.runtime
+    if runtime is None or status.nodes is None:
+        return []
+    return [f"hosts with containerd {runtime.containerd} and runc {runtime.runc}: {runtime.hosts}/{status.nodes.desired}"]
 
 
 def _dates(status: SealClusterStatus) -> list[str]:

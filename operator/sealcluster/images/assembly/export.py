@@ -47,10 +47,12 @@ async def save(build: BuildContext, images: Images, target: Path) -> list[Saved]
     return listing(images)
 
 
-async def collect(build: BuildContext, ref: str, architectures: Sequence[str], recipe: int = 0) -> Images:
+async def collect(
+    build: BuildContext, ref: str, architectures: Sequence[str], recipe: int = 0, minimums: Mapping[str, str] | None = None
+) -> Images:
     """Return the images that a reference names. Without architectures: all that an archive has, else amd64."""
     if is_built_in(ref):
-        return {ref: await built_in(build, ref, architectures or ARCHITECTURES[:1], revision_up_to(recipe, ref))}
+        return {ref: await built_in(build, ref, architectures or ARCHITECTURES[:1], revision_up_to(recipe, ref), minimums)}
     if is_chart(ref):
         images, _ = await chart(build, ref, architectures, ChartScan())
         return images
@@ -69,14 +71,17 @@ async def chart(build: BuildContext, ref: str, architectures: Sequence[str], sca
     return {chart_name(ref, scan): images}, packing_warnings(scan.release or ref, infos[0])
 
 
-async def built_in(build: BuildContext, ref: str, architectures: Sequence[str], recipe: int = 0) -> dict[str, StoredImage]:
+async def built_in(
+    build: BuildContext, ref: str, architectures: Sequence[str], recipe: int = 0, minimums: Mapping[str, str] | None = None
+) -> dict[str, StoredImage]:
     """Return a built-in image by architecture."""
     images = {}
+    origin = Origin(recipe, minimums=minimums or {})
     for arch in architectures:
-        info = await built_in_image(build, ref, arch, "", Origin(recipe))
+        info = await built_in_image(build, ref, arch, "", origin)
         image = await build.run(stored_image, build.store, info, build.limits)
         # The store keeps what clusters need. What only an archive needs may have been collected.
-        images[arch] = image or await assembled(build, await built_in_image(build, ref, arch, "", Origin(recipe), again=True))
+        images[arch] = image or await assembled(build, await built_in_image(build, ref, arch, "", origin, again=True))
     return images
 
 

@@ -6,11 +6,13 @@ import hashlib
 import logging
 from collections.abc import Mapping
 from contextlib import ExitStack
+from dataclasses import replace
 from pathlib import Path
 
 from sealcluster.api.built_in import OPERATOR
+from sealcluster.api.runtime_versions import runtime_patches, versions_text
 from sealcluster.core.add_ons import SUPPORTED_KUBERNETES
-from sealcluster.core.builtin import BUILT_FROM, KUBERNETES, RECIPE, Input, Origin, built_from
+from sealcluster.core.builtin import BUILT_FROM, KUBERNETES, PATCHED, RECIPE, Input, Origin, built_from
 from sealcluster.core.images import ImageInfo
 from sealcluster.core.observed_cluster import ARCHITECTURES
 from sealcluster.images.assembly import image_file
@@ -43,7 +45,7 @@ async def built_in_image(build: BuildContext, ref: str, arch: str, digest: str, 
         return known
     if arch not in ARCHITECTURES:
         raise ArchMismatch(f"building {ref}: there is no image for {arch[:20]!a}, only for {' and '.join(ARCHITECTURES)}")
-    recipe = load_recipe(origin.recipe, ref)
+    recipe = replace(load_recipe(origin.recipe, ref), patches=runtime_patches(ref, origin.recipe, origin.minimums))
     if recipe.name == OPERATOR:
         info, complete = await build_operator(build, recipe, ref, arch, origin.inputs), True
     else:
@@ -99,6 +101,8 @@ def _key(build: BuildContext, ref: str, arch: str, digest: str, origin: Origin) 
     how = digest or f"{load_recipe(origin.recipe, ref).fingerprint()} {build.sources.mirror}"
     if not digest and ref.startswith(f"{OPERATOR}:"):
         how += f" {read_package().digest}"  # installations with the same version may share a store
+    if not digest and (patches := runtime_patches(ref, origin.recipe, origin.minimums)):
+        how += f" {versions_text(patches)}"
     return records.resolution_key(build.store, f"built-in {ref} {how}", arch, None)
 
 
@@ -111,6 +115,7 @@ class _Build:
         self._downloads = recipe.downloads(ref, arch)
         self._inputs: list[Input] = []
         self._labels = {"version": f"v{self._release}", RECIPE: str(recipe.revision)}
+        self._labels |= {PATCHED + name: version for name, version in recipe.patches.items()}
         if supported := recipe.supported_kubernetes(ref):
             self._labels[SUPPORTED_KUBERNETES] = supported
         self._env: dict[str, str] = {}
@@ -149,7 +154,15 @@ class _Build:
     async def _digest(self, download: Download) -> str:
         if download.url in self._pins:
             return hex_of(self._pins[download.url])
-        return await self._build.sources.checksum(download.checksum, download.url)
+        try:
+            return await self._build.sources.checksum(download.checksum, download.url)
+        except ImageNotFound as error:
+            if download.name not in self._recipe.patches:
+                raise
+            raise ImageNotFound(
+                f"building {self._ref}: the source has no {download.name} {download.version} ({error.message})",
+                remedy=f"set minimumVersions.{download.name} in spec.images to a release that exists, or add this one to your mirror",
+            ) from error
 
     async def _containers(self) -> list[Container]:
         named = self._recipe.containers(self._ref)

@@ -11,7 +11,7 @@ import functools
 import hashlib
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -60,6 +60,8 @@ class Recipe:
     paths: Mapping[str, Path]
     """The files of this revision and those that it inherits, by their path in the folder of a revision."""
     sources: Mapping[str, Any]
+    patches: Mapping[str, str] = field(default_factory=dict)
+    """Versions that replace those in `sources`, by the name of the download."""
 
     def release(self, ref: str) -> str:
         """Return the version in a built-in name, without `v`. Raises an error if this recipe cannot build it."""
@@ -117,7 +119,8 @@ class Recipe:
         chosen: dict[str, Download] = {}
         for entry in self.sources.get("files", ()):
             if entry["name"] not in chosen and version_numbers(entry.get("from", "0.0.0")) <= version_numbers(release):
-                chosen[entry["name"]] = _download(entry, release, arch)
+                version = self.patches.get(entry["name"], entry["version"])
+                chosen[entry["name"]] = _download({**entry, "version": version}, release, arch)
         return tuple(chosen.values())
 
     def documents(self, ref: str) -> tuple[Document, ...]:
