@@ -55,6 +55,8 @@ nav:
 - Operate:
   - Troubleshooting: troubleshooting.md
   - Scaling and maintenance: operations.md
+  - Shut down and start: shutdown.md
+  - Several administrators, or CI: administrators.md
   - Upgrade Kubernetes and the OS: upgrades.md
   - The upgrade command: upgrade-command.md
   - Kubelet and control-plane settings: kubelet.md
