@@ -162,6 +162,7 @@ def test_a_deletion_names_the_hosts_that_it_has_not_cleaned(cli):
     assert cli.run(nodes="10.0.0.12").code == 0
     lose_records(cli)
     assert cli.run(nodes="10.0.0.12").code == 3
+    assert "recover --from-host" in cli("plan").out
     assert "this cleans none" in cli("delete", "--reset").err
     untouched = cli("delete", "--reset", "--yes").err
     assert "nothing was changed on default-m1, default-w1, where another SealCluster runs" in untouched
@@ -205,3 +206,20 @@ def test_a_cluster_that_pulls_over_tls_keeps_its_password_and_its_keys(cli):
     assert done.code == 0, done.err
     assert (record(cli).registry_tls, (cli.state / "default/pki/registry-password").read_text()) == ("On", password)
     assert steps_since(cli, started) <= {"safeguards"}
+
+
+@pytest.mark.thorough
+def test_two_workstations_take_turns_and_the_other_one_is_refused(cli):
+    cli.machines("a", "b")
+    assert cli.run(nodes="10.0.0.12").code == 0
+    first, second = cli.state, cli.folder / "colleague"
+    for present, former in ((second, first), (first, second)):
+        shutil.rmtree(present, ignore_errors=True)
+        cli.state = present
+        assert recover(cli).code == 0
+        cli.state = former
+        refused = cli("retry", "--timeout", "5m")
+        assert (refused.code, "another manager" in refused.err) == (3, True), refused.err
+        cli.state = present
+        resumed = cli("retry")
+        assert resumed.code == 0, resumed.err

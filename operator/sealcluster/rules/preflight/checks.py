@@ -268,7 +268,8 @@ def _check_owner(view: ClusterView, host: HostView, facts: HostFacts) -> Iterato
         reason=Reason.HOST_OF_ANOTHER_CLUSTER,
         value=facts.owner.cluster_id if facts.owner else "",
         message="the host belongs to another SealCluster" if is_taken else "the host belongs to no other cluster",
-        remedy="remove it from the other cluster first, or choose another machine. If it is a clone of such a host, reinstall it",
+        remedy="if you mean that cluster, get its records with `sealcluster recover --from-host ADDRESS`. "
+        "Otherwise remove the host from it first, or choose another machine. If it is a clone of such a host, reinstall it",
     )
 
 
