@@ -89,6 +89,7 @@ nav:
   - Simulation: design/simulation.md
   - Tests on lab machines: design/testing.md
   - Performance: performance.md
+  - Development builds: design/development-builds.md
   - Exact rules:
     - Hosts: design/hosts.md
     - Joins and moves: design/joins-and-moves.md

@@ -35,7 +35,7 @@ DIGESTS = {
 }
 """Never change one. If a release's file makes a test fail, users of that release have the same file."""
 RELEASES = sorted(path.parent for path in GOLDEN.glob("*/interface.txt"))
-PAGE = ROOT / "docs/upgrading.md"
+NOTES = "".join((ROOT / "docs" / page).read_text() for page in ("upgrading.md", "design/development-builds.md"))
 
 each_release = pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.name)
 
@@ -89,16 +89,15 @@ def test_no_file_of_a_release_was_edited():
 
 @each_release
 def test_what_a_release_offered_exists_or_is_listed_as_removed(release):
-    listed = set(re.findall(r"`([^`]+)`", PAGE.read_text()))
+    listed = set(re.findall(r"`([^`]+)`", NOTES))
     gone = set((release / "interface.txt").read_text().splitlines()) - set(interface())
     assert sorted(line for line in gone if line.partition(" ")[2] not in listed) == []
     assert [line for line in gone if line.startswith(("command", "option", "field", "metric", "alert"))] == []
 
 
 def test_the_page_names_what_has_changed_for_an_unchanged_manifest():
-    text = PAGE.read_text()
-    assert "is updated without a drain" in text
-    assert [name for name in (*ADD_ONS, OPERATOR) if f"`{name}`" not in text] == [], "their short names no longer mean Docker Hub"
+    assert "is updated without a drain" in NOTES
+    assert [name for name in (*ADD_ONS, OPERATOR) if f"`{name}`" not in NOTES] == [], "their short names no longer mean Docker Hub"
 
 
 def test_every_former_phase_has_a_recording_rule_and_a_successor():
@@ -108,7 +107,7 @@ def test_every_former_phase_has_a_recording_rule_and_a_successor():
     assert {line for line in offered - today if line.startswith("phase ")} == {f"phase {name}" for name in former}
     for name, successor in former.items():
         assert f"phase {successor}" in today
-        assert f"| `{name}` | `{successor}` |" in PAGE.read_text()
+        assert f"| `{name}` | `{successor}` |" in NOTES
 
 
 def test_deprecated_python_names_mean_what_they_meant():
