@@ -9,6 +9,7 @@ from itertools import chain
 from typing import Any
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.kubeadm import ETCD_TUNING
 from sealcluster.core.digest import digest
 from sealcluster.core.flag_check import GATES, Question, Setting
 from sealcluster.core.host_view import HostView
@@ -185,7 +186,7 @@ def _remedy(view: ClusterView, setting: Setting, *, is_in_use: bool) -> str:
     if is_our_own:  # a cluster that began with nftables before v1.31 has got it from us, so no edit of the spec names it
         return f"remove {setting.name} from featureGates in the ConfigMap kube-system/kube-proxy; nftables no longer needs it"
     go_back = f"set spec.images back to {view.state.version}"
-    if setting.path.endswith(_ETCD_FLAGS):
+    if setting.path.endswith(_ETCD_FLAGS) and setting.name not in ETCD_TUNING:
         return f"{go_back}, because the settings of etcd cannot be changed"
     if setting.path.endswith((_INIT_FLAGS, _JOIN_FLAGS)):
         return f"remove {setting.name} from {KUBELET_FLAGS} on the hosts that have it"
