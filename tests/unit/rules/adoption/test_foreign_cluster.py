@@ -10,9 +10,8 @@ from sealcluster.api.validation.immutable_fields import CONVERTED
 from sealcluster.cli.input.build_spec import build
 from sealcluster.cli.options import ClusterOptions
 from sealcluster.cli.output import differences
-from sealcluster.core.facts import EtcdFacts, HostFacts, ObservedMember, Owner
-from sealcluster.core.inspection import COMPONENTS, Change, ForeignNode, HostInspection, Runtime
-from sealcluster.core.key_files import OWN_FILES
+from sealcluster.core.facts import EtcdFacts, Owner
+from sealcluster.core.inspection import Change, Runtime
 from sealcluster.host.forecast import CONTAINERD, Forecast
 from sealcluster.host.inspection import parse_inspection
 from sealcluster.render.clusterfile import generated
@@ -21,48 +20,9 @@ from sealcluster.render.kubeadm.inputs import ClusterInputs, KubeadmDocuments
 from sealcluster.rules.adoption.differences import Outcome, Target
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster
 from unit.core.views import spec
+from unit.rules.adoption.inspections import NODE, STORED, cluster, pod
 
-STORED = {
-    "apiVersion": "kubeadm.k8s.io/v1beta3",
-    "kind": "ClusterConfiguration",
-    "kubernetesVersion": "v1.30.3",
-    "controlPlaneEndpoint": "api.example:6443",
-    "networking": {"podSubnet": "10.244.0.0/16", "serviceSubnet": "10.96.0.0/12", "dnsDomain": "cluster.local"},
-}
-NODE = ForeignNode("m1", "10.0.0.1", "id", "v1.30.3", "containerd://1.7.0", ready=True)
 CRI = '[plugins."io.containerd.grpc.v1.cri"'
-
-
-def pod(*flags, mounts=(), volumes=(), **more):
-    container = {"command": ["program", "--secure-port=6443", *flags], "volumeMounts": list(mounts), **more}
-    return yaml.safe_dump({"spec": {"containers": [container], "volumes": list(volumes)}})
-
-
-def cluster(stored=None, facts=None, node=NODE, api_server=None, **more):
-    pods = dict.fromkeys(("etcd", *COMPONENTS), pod())
-    usual = HostFacts(
-        machine_id="id",
-        hostname="m1",
-        boot_id="1",
-        arch="amd64",
-        skew=0.0,
-        systemd=252,
-        manifests=frozenset(f"{name}.yaml" for name in pods),
-        pod_images={f"{name}.yaml": f"registry.k8s.io/{name}:v1.30.3" for name in COMPONENTS},
-        etcd=EtcdFacts("1", "1", healthy=True, members=(ObservedMember("1", "m1", learner=False),)),
-    )
-    look = HostInspection(
-        replace(usual, **facts or {}),
-        keys=dict.fromkeys(OWN_FILES, "digest"),
-        manifests={**pods, "kube-apiserver": api_server or pod()},
-        rendered=pods,
-        nodes=(node,),
-        documents={"cluster": yaml.safe_dump({**STORED, **(stored or {})})},
-    )
-    look = replace(look, **more)
-    return ForeignCluster(look, {"m1": look}, now=0.0)
-
-
 RESTORED_BY_HAND = pod(
     "--data-dir=/var/lib/etcd",
     mounts=[{"name": "data", "mountPath": "/var/lib/etcd"}],
