@@ -8,8 +8,10 @@ from sealcluster.core import paths
 from sealcluster.core.facts import ManagedFile
 from sealcluster.core.state import RegistryTls
 from sealcluster.rules import registry_access
-from sealcluster.rules.pull_port import is_port_taken
+from sealcluster.rules.pull_port import is_port_taken, port_obstacles
+from tables import table
 from unit.core.views import journal, running_view
+from unit.rules.installed import BLANK, IN_MAINTENANCE, UNREACHABLE, view_of
 
 OFF, CHANGING, ON = RegistryTls
 TARGET, GIVEN = frozenset({("10.0.0.1", 5003)}), ManagedFile("a", "a")
@@ -57,3 +59,21 @@ def test_the_next_stage_follows_from_what_hosts_can_reach(monkeypatch, stage, w1
 def test_the_port_is_taken_only_by_a_listener_that_cannot_be_ours(facts, expected):
     view = view_with(m1=facts)
     assert is_port_taken(view, view.hosts["m1"]) is expected
+
+
+CANNOT_CONNECT = {"unanswered": frozenset({("10.0.0.1", 5003)})}
+
+
+@table(
+    "situation, obstacles",
+    {
+        "nothing is known against it": ({"w1": UNREACHABLE}, []),
+        "it is in use": ({"m1": {"listening": {5003}}}, ["port 5003 is in use on m1"]),
+        "it is closed for a host in maintenance": ({"w1": CANNOT_CONNECT | IN_MAINTENANCE}, ["w1 cannot connect to 10.0.0.1:5003"]),
+        "for a new host": ({"w1": CANNOT_CONNECT | BLANK}, ["w1 cannot connect to 10.0.0.1:5003"]),
+        "that one is not to join yet": ({"w1": CANNOT_CONNECT | BLANK | IN_MAINTENANCE}, []),
+    },
+)
+def test_what_keeps_hosts_from_the_port(situation, obstacles):
+    found = port_obstacles(view_of({"state": {"pull_targets": ("10.0.0.1:5003",)}}, situation))
+    assert [text.partition(";")[0] for text in found] == obstacles
