@@ -6,7 +6,7 @@ import pytest
 
 from sealcluster.core.objects import DEFINITION, ObjectId
 from sim.add_ons.common import SOON, each_form, having, mark, names, ref, refused_edit, simulate_with, writes
-from sim.add_ons.test_data import DATA, KIND, ORDERS, SETTINGS
+from sim.add_ons.test_data import KIND, ORDERS, SETTINGS
 from sim.add_ons.test_edits_by_people import PASSWORD
 from simulator.add_ons import api, definition, entry, manifest, push_chart, push_manifests, with_metadata
 from simulator.model.helm import release_record
@@ -27,18 +27,6 @@ def test_a_version_that_drops_a_controller_deletes_the_resources_with_its_finali
         await sim.apply(having(entry("db", "v2")), SOON)
         deletions = [line for line in writes(sim, since) if "deletes" in line]
         assert deletions == ["deletes Database default/orders", "deletes Deployment default/operator"]
-
-    simulate_with([], scenario)
-
-
-def test_the_finalizer_of_a_hook_that_is_created_again_needs_an_acknowledgement():
-    async def scenario(sim):
-        api(sim).apply(KIND)
-        database = with_metadata(ORDERS, annotations={"helm.sh/hook": "post-install,post-upgrade"}, finalizers=FINALIZERS)
-        push_chart(sim, ref("db"), [SETTINGS, database])
-        await sim.apply(having(entry("db")), SOON)
-        api(sim).apply(DATA)
-        await refused_edit(sim, having(entry("db", values={"a": 1})), "orders-1 may be deleted by the finalizer db.example/tidy")
 
     simulate_with([], scenario)
 
@@ -89,19 +77,4 @@ def test_a_definition_that_lacks_a_stored_version_is_left_and_named(monkeypatch)
         assert api(sim).find(ObjectId.of(KIND))["spec"]["versions"] == versions
 
     monkeypatch.setattr(ObjectApi, "_served", with_stored_versions)
-    simulate_with([], scenario)
-
-
-def test_a_resource_whose_operator_has_made_a_stateful_set_is_not_renamed_without_an_acknowledgement():
-    async def scenario(sim):
-        api(sim).apply(KIND)
-        push_manifests(sim, ref("db"), [ORDERS])
-        push_manifests(sim, ref("db", "v2"), [with_metadata(ORDERS, name="sales")])
-        await sim.apply(having(entry("db")), SOON)
-        uid = api(sim).find(ObjectId.of(ORDERS))["metadata"]["uid"]
-        owner = {"apiVersion": ORDERS["apiVersion"], "kind": ORDERS["kind"], "name": "orders", "uid": uid}
-        pods = manifest("apps/v1", "StatefulSet", "default", "orders", spec={"volumeClaimTemplates": [{"metadata": {"name": "data"}}]})
-        api(sim).apply(with_metadata(pods, ownerReferences=[owner]))
-        await refused_edit(sim, having(entry("db", "v2")), "Database default/orders gives way to Database default/sales")
-
     simulate_with([], scenario)

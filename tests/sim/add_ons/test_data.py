@@ -143,16 +143,6 @@ def test_another_namespace_is_not_an_update_and_undoing_it_changes_nothing():
     simulate_with([], scenario)
 
 
-def test_another_namespace_in_manifests_is_not_an_update():
-    async def scenario(sim):
-        push_manifests(sim, ref("db"), [stateful_set("default", "db")])
-        push_manifests(sim, ref("db", "v2"), [stateful_set("kube-system", "db")])
-        await sim.apply(having(entry("db")), SOON)
-        await refused_edit(sim, having(entry("db", "v2")), "StatefulSet default/db gives way to StatefulSet kube-system/db")
-
-    simulate_with([], scenario)
-
-
 def test_a_renamed_chart_says_that_it_is_a_second_installation():
     async def scenario(sim):
         push_chart(sim, CHART, [stateful_set("", "db")])

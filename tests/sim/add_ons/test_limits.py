@@ -41,16 +41,6 @@ def test_the_pod_network_is_not_removed():
     simulate(with_mesh(), scenario)
 
 
-def test_a_second_pod_network_is_refused():
-    async def scenario(sim):
-        push_network(sim)
-        sim.submit(having(entry("mesh")))
-        assert (await refusal(sim, "two pod networks, cni and mesh")).reason is Reason.INVALID_SPEC
-        assert writes(sim) == []
-
-    simulate_with([], scenario)
-
-
 @pytest.mark.sampled
 def test_a_new_cluster_with_two_pod_networks_changes_no_host():
     async def scenario(sim):

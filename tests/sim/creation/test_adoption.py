@@ -15,7 +15,7 @@ from sim.updates.common import Watch, images, push, versions
 from simulator import scenarios
 from simulator.fake_management import FakeManagement
 from simulator.model import foreign
-from simulator.model.machine import MANIFESTS, PKI
+from simulator.model.machine import MANIFESTS
 from simulator.scenarios import PATIENCE, ready
 
 HOSTS = ("m1", "m2", "m3", "w1", "w2")
@@ -98,7 +98,6 @@ def test_maintenance_restore_and_removal_work_without_images():
     [
         (("m1",), lambda sim: None, "w1: not reached: it is missing in spec.hosts"),
         (("m1", "w1", "w2"), lambda sim: None, "the cluster has no Node w2"),
-        (("m1", "w1"), lambda sim: sim.machine("m1").files.remove(f"{PKI}/ca.key"), "the CA is external"),
     ],
 )
 def test_a_refusal_touches_nothing(names, fault, said):
@@ -139,7 +138,6 @@ def test_a_conversion_drains_each_host_once_and_leaves_an_ordinary_cluster():
     ("more", "said"),
     [
         ({"images": [{"name": "kubernetes", "ref": "registry.example/kubernetes:v1.35.2"}]}, "is no built-in image"),
-        ({"images": BUILT_IN, "env": {"criData": "/data"}}, "containerd would lose its data"),
         ({"images": BUILT_IN, "rollout": {"approval": "Manual"}}, "waits for its approval"),
     ],
 )

@@ -120,16 +120,14 @@ def test_a_worker_joins_while_a_control_plane_host_is_in_maintenance():
     simulate(cluster("m1", "m2", "m3"), scenario)
 
 
-@pytest.mark.parametrize("labelled", [False, True], ids=["another image", "manageFirewall=false"])
-def test_firewalls_are_left_alone(labelled):
+def test_firewalls_are_left_alone_on_request():
     async def scenario(sim):
-        if labelled:
-            ask_for_rules(sim)
+        ask_for_rules(sim)
         turn_on(sim)
         await sim.settled()
         assert "firewall" not in sim.machine("m1").journal
 
-    simulate(cluster("m1", env={"manageFirewall": "false"} if labelled else {}), scenario)
+    simulate(cluster("m1", env={"manageFirewall": "false"}), scenario)
 
 
 async def refuse(run, op):

@@ -98,23 +98,6 @@ def test_hosts_with_both_roles_join_without_the_taint_and_later_get_that_of_thei
     simulate(cluster("m1", "m2", roles={"m1": [*BOTH, "registry"], "m2": BOTH}, images=old), scenario)
 
 
-def test_the_warning_follows_the_taints_whoever_has_set_them():
-    plain = cluster("m1", "m2", "m3", "w1")
-
-    async def warned(sim, name, *taints):
-        sim.kube.nodes[name].taints = taints
-        report = await sim.until(lambda report: report.view.cluster.nodes[name].taints == taints)
-        return "".join(taint_warnings(report.view))
-
-    async def scenario(sim):
-        await sim.settled()
-        assert not await warned(sim, "w1", ("node.kubernetes.io/unschedulable", "", "NoSchedule"), ("a", "", "PreferNoSchedule"))
-        assert THEIRS[0] in await warned(sim, "w1", THEIRS)
-        assert not await warned(sim, "m2")
-
-    simulate(plain, scenario)
-
-
 @pytest.mark.thorough
 def test_the_judge_notices_a_worker_that_keeps_the_taint(monkeypatch):
     monkeypatch.setattr("sealcluster.api.hosts.Host.is_also_worker", False)

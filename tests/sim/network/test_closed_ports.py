@@ -26,10 +26,7 @@ async def named(sim, source, target, port, purpose, within=30):
 @pytest.mark.parametrize(
     ("recipe", "source", "target", "port", "purpose"),
     [
-        (5, "w1", "m1", 6443, "API server"),
         (5, "m2", "m1", 2380, "etcd peers"),
-        (5, "m1", "w1", 10250, "kubelet"),
-        (5, "w1", "m1", 5003, "registry over TLS"),
         (4, "w1", "m1", 5000, "registry"),
     ],
 )

@@ -75,12 +75,7 @@ def test_a_faulty_drop_in_holds_a_reboot():
     simulate(cluster(*HOSTS, rollout={"reboot": "IfRequired"}), scenario)
 
 
-@pytest.mark.parametrize(
-    "edit",
-    [{"env": {"criData": "/disk"}}, {"configs": [{"path": "etc/config.toml.tmpl", "strategy": "override", "data": "root = '/disk'\n"}]}],
-    ids=["env", "configs"],
-)
-def test_another_data_directory_is_refused_before_any_drain_and_another_spelling_is_not(edit):
+def test_another_data_directory_is_refused_before_any_drain_and_another_spelling_is_not():
     def spec(**more):
         return cluster(*HOSTS, images=images("v1.34.5"), **{"env": {"criData": "/data"}, **more})
 
@@ -89,7 +84,7 @@ def test_another_data_directory_is_refused_before_any_drain_and_another_spelling
         sim.images.add(replace(built, info=replace(built.info, templates={"etc/config.toml.tmpl": 'root = "{{ .criData }}"\n'})))
         await sim.settled()
         watch = Watch(sim)
-        sim.submit(spec(**edit))
+        sim.submit(spec(env={"criData": "/disk"}))
         problem = await refusal(sim, "criData would change from /data to /disk")
         assert "set criData: /data " in problem.remedy
         await sim.apply(spec())

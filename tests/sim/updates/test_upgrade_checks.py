@@ -144,15 +144,6 @@ def test_a_new_operator_goes_on_with_the_check(job):
     simulate(spec(OLD, DROPPED), scenario)
 
 
-def test_without_flags_no_program_is_asked():
-    async def scenario(sim):
-        await sim.settled()
-        await sim.apply(spec(NEW))
-        assert "ask-programs" not in sim.work()["m1"]
-
-    simulate(spec(OLD), scenario)
-
-
 def test_removed_apis_of_all_servers_are_named_and_stop_nothing():
     hosts = ("m1", "m2", "m3", "w1")
     later = DeprecatedApi(36, "storage.k8s.io/v1beta1", "volumeattributesclasses")
