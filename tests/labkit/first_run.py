@@ -55,10 +55,10 @@ class Workstation:
         print(done.stdout, done.stderr)  # noqa: T201 - pytest shows it when a test fails
         return done.returncode == 0
 
-    def run(self, control_plane: Machine, *words: str) -> Cluster:
-        """Creates a cluster with the standard add-ons."""
+    def run(self, control_plane: Machine, *words: str, add_ons: str = "standard") -> Cluster:
+        """Creates a cluster with the README's command."""
         login = ["--user", control_plane.user, "--key", str(control_plane.key)]
-        self.command("run", "--masters", control_plane.address, "--with", "standard", *words, *login, "--mirror", self.mirror_url)
+        self.command("run", "--masters", control_plane.address, "--with", add_ons, *words, *login, "--mirror", self.mirror_url)
         kubeconfig = self.program.parents[2] / "kubeconfig"
         kubeconfig.write_text(self.command("kubeconfig"))
         return Cluster(kubeconfig)

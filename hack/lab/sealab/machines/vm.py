@@ -11,7 +11,7 @@ from pathlib import Path
 
 from sealab.command import run
 from sealab.errors import LabError
-from sealab.machines import network
+from sealab.machines import network, vm_clock
 from sealab.machines.disk import make_disk, unmount_disk
 from sealab.machines.identity import read_host_keys, write_identity
 from sealab.machines.layout import Layout
@@ -30,6 +30,13 @@ _HARDWARE = {
 """By architecture: qemu's program, processor, and name of the console.
 
 Some features are slow to emulate: five levels of page tables, copies byte by byte, and the pointer authentication of newer arm64 processors.
+"""
+
+_FAST_EMULATION = "tsc=reliable norandmaps mitigations=off"
+"""Boot options that spare the emulator work.
+
+Without the first, each look at the clock is a request to an emulated device. Without the second, qemu 7 translates a program and its
+libraries again at each start, because their addresses change, and a start takes more than twice as long.
 """
 
 _SECURITY = {"": "", "apparmor": " security=apparmor", "selinux": " security=selinux enforcing=1"}
@@ -51,6 +58,7 @@ def create(layout: Layout, record: MachineRecord, subnet: ipaddress.IPv4Network)
     run("cp", "-a", str(kernel.modules), str(root / "lib/modules"), lab=lab)
     if SYSTEMS[record.system].has_boot_services:
         _write_seed(root, record, subnet)
+        vm_clock.keep_date(root)
     else:
         for unit in _UNMASKED:
             (root / "etc/systemd/system" / unit).unlink()
@@ -82,17 +90,17 @@ def start(layout: Layout, record: MachineRecord, subnet: ipaddress.IPv4Network) 
     home.mkdir(parents=True, exist_ok=True)
     run("ip", "tuntap", "add", "dev", tap, "mode", "tap", lab=layout.lab)
     run("ip", "link", "set", tap, "master", layout.bridge, "up", lab=layout.lab)
-    address = f"lab.address={record.address}/{subnet.prefixlen} lab.gateway={network.bridge_address(subnet)}"
-    if system.has_boot_services:
-        address = ""
+    accelerator = os.environ.get("SEALAB_ACCEL", "tcg,thread=multi")
+    options = f"lab.address={record.address}/{subnet.prefixlen} lab.gateway={network.bridge_address(subnet)}"
+    if system.has_boot_services:  # cloud-init sets the address
+        options = vm_clock.BOOT_OPTIONS if accelerator.startswith("tcg") else ""
     hardware = network.hardware_address(layout, record.index)
     program, processor, console = _HARDWARE[record.arch]
     argv = [*program, "-name", f"{layout.lab}-{record.name}", "-nodefaults", "-display", "none", "-daemonize"]
-    argv += ["-accel", os.environ.get("SEALAB_ACCEL", "tcg,thread=multi"), "-cpu", processor, "-smp", "2", "-m", str(record.memory_mib)]
+    argv += ["-accel", accelerator, "-cpu", processor, "-smp", "2", "-m", str(record.memory_mib)]
     argv += ["-uuid", layout.product_uuid(record.name)]
     argv += ["-kernel", str(kernel.image), "-initrd", str(kernel.initramfs)]
-    # Without tsc=reliable, each look at the clock is a system call and a request to an emulated device.
-    argv += ["-append", f"console={console} quiet rw tsc=reliable net.ifnames=0 mitigations=off {address}{_SECURITY[system.security]}"]
+    argv += ["-append", f"console={console} quiet rw net.ifnames=0 {_FAST_EMULATION} {options}{_SECURITY[system.security]}"]
     argv += ["-drive", f"file={layout.image(record.name)},if=virtio,format=raw,cache=unsafe,discard=unmap"]
     argv += ["-netdev", f"tap,id=net,ifname={tap},script=no,downscript=no"]
     argv += ["-device", f"virtio-net-pci,netdev=net,mac={hardware},romfile="]
