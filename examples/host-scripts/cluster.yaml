@@ -67,8 +67,11 @@ data:
     fi
 
     # With nofail, the host also boots without the disk, and SealCluster can report that.
-    entry="UUID=$(tag UUID) $directory auto defaults,nofail,x-systemd.before=containerd.service 0 2"
+    how="$directory auto defaults,nofail,x-systemd.before=containerd.service 0 2"
+    entry="UUID=$(tag UUID) $how"
     if ! grep -qsxF "$entry" /etc/fstab; then
+      # A disk that was replaced has left this script's own line behind.
+      [ ! -e /etc/fstab ] || sed -i "\#^UUID=[^ ]* $how\$#d" /etc/fstab
       ! grep -qsE "^[^#]*\s$directory/?\s" /etc/fstab || fail "/etc/fstab has another entry for $directory"
       printf '\n%s\n' "$entry" >>/etc/fstab
       systemctl daemon-reload

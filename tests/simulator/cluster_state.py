@@ -12,7 +12,7 @@ from sealcluster.api import SealClusterStatus
 from sealcluster.status.builder import status_of
 from sealcluster.status.report import Report
 from simulator import invariants
-from simulator.model import certificate_texts
+from simulator.model import certificate_texts, data_markers
 from simulator.model.kube import ModelKube
 from simulator.model.machine import Machine
 from simulator.simulation import Simulation
@@ -63,9 +63,10 @@ def _flat(key: str, value: Any) -> Iterator[tuple[str, Any]]:
 
 def _machine(machine: Machine | None) -> dict[str, Any]:
     assert machine is not None
-    files = machine.files.entries
+    files, with_tokens = machine.files.entries, (data_markers.RECORD, data_markers.MARKER)
     return {
-        "file": {path: _content(entry.content) for path, entry in files.items()},
+        "file": {path: _content(entry.content) for path, entry in files.items() if not path.endswith(with_tokens)},
+        "guarded": dict.fromkeys(data_markers.observe(machine).present, True),
         "mode": {path: oct(entry.mode) for path, entry in files.items() if not entry.mode & 0o044},
         "managed": dict.fromkeys(machine.managed, True),
         "unit": {name: (unit.state, unit.enabled) for name, unit in machine.units.table.items()},

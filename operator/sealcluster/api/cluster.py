@@ -26,7 +26,8 @@ its host once; for a machine that has joined again, append `@` and any text."""
 
 ACKNOWLEDGE_DATA_ANNOTATION = f"{GROUP}/acknowledge-data"
 """`<host>`: this host may leave although it holds the only copy of a PVC's data. Separate several with commas. Each lets one removal begin; for a later
-host with the same name, append `@` and any text. `add-on/<name>@<digest>`, from the message: the change of this add-on may cost the listed data."""
+host with the same name, append `@` and any text. `add-on/<name>@<digest>`, from the message: the change of this add-on may cost the listed data.
+`disk/<host>@<digest>`, from the message: this host goes on without the data that it lacks now."""
 
 POWER_ANNOTATION = f"{GROUP}/power"
 """`on:<host>`, `off:<host>` or `cycle:<host>`: control this host's power through its BMC. `is-off:<host>`: this host is off, so its pods and volumes may

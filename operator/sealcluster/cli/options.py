@@ -191,7 +191,8 @@ AcknowledgeData = Annotated[
     typer.Option(
         metavar="HOST",
         help="Let this host leave although it holds the only copy of a PVC's data. The data stay on its disk. "
-        "With add-on/NAME@DIGEST from a message, let that change of an add-on cost the listed data. Repeatable.",
+        "With add-on/NAME@DIGEST from a message, let that change of an add-on cost the listed data. "
+        "With disk/HOST@DIGEST, let that host go on without its missing data. Repeatable.",
     ),
 ]
 

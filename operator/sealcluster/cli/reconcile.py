@@ -40,6 +40,7 @@ from sealcluster.engine.state_store import created_from
 from sealcluster.rules.etcd.snapshots import without_snapshot
 from sealcluster.rules.handover import requests_for_operator
 from sealcluster.rules.host_removal import what_is_left
+from sealcluster.rules.missing_data import DISK_PREFIX
 from sealcluster.rules.self_management import operator_entry
 from sealcluster.status.builder import History
 from sealcluster.status.outcome import ended_power_request, left_to_user, power_result, undone_request
@@ -240,8 +241,10 @@ def _with_acknowledged_data(context: Context, records: Records, cluster: SealClu
     values = [cluster.metadata.annotations.get(ACKNOWLEDGE_DATA_ANNOTATION, "")]
     for text in (text.strip() for option in options for text in option.split(",")):
         name = text.partition("@")[0]
-        if name.startswith(ACKNOWLEDGEMENT_PREFIX) and name != text:
+        if name.startswith((ACKNOWLEDGEMENT_PREFIX, DISK_PREFIX)) and name != text:
             values.append(text)
+        elif name.startswith(DISK_PREFIX):
+            print_message(f"--acknowledge-data {name}: give disk/HOST@DIGEST as `sealcluster status` prints it")
         elif state is not None and name in state.inventory:
             values.append(unused_value(state, ACKNOWLEDGE_DATA_ANNOTATION, name))
         elif cluster.spec.image(name.removeprefix(ACKNOWLEDGEMENT_PREFIX)) is not None:

@@ -43,6 +43,9 @@ class Activity(Enum):
     """The host is sick, and is being rebooted or rebuilt, or its etcd member is being replaced."""
     PREPARATION = auto()
     """The host is new, and runs its host scripts. It may reboot, and get disks where the installation would write."""
+    MISSING_DATA = auto()
+    """A data directory of the host lacks its data. All that the host shows may follow from that, and whatever is written there
+    disappears when the disk returns."""
 
 
 def cluster_activities(state: StateRecord, *, deleting: bool = False, has_lost_data: bool = False) -> frozenset[Activity]:
@@ -81,6 +84,8 @@ def host_activities(host: HostView) -> frozenset[Activity]:
         found.append(Activity.REPAIR)
     if host.preparing:
         found.append(Activity.PREPARATION)
+    if host.spec is not None and host.missing_data:  # a host that has left the spec is still removed
+        found.append(Activity.MISSING_DATA)
     return frozenset(found) if found else _IDLE
 
 

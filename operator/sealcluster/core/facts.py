@@ -62,8 +62,24 @@ class Disk:
 
 
 @dataclass(frozen=True, slots=True)
+class DataFacts:
+    """What the markers in a host's data directories show."""
+
+    token: str | None = None
+    """Changes whenever the markers are written. None if the host has no record of them."""
+    present: frozenset[str] = frozenset()
+    """The kinds of data that are there, such as ``etcd``."""
+    missing: Mapping[str, str] = field(default_factory=dict)
+    """The kind of each directory on record that lacks its marker."""
+    ignored: tuple[str, ...] = ()
+    """Those that lack it too, but that `paths.IGNORED_MOUNTS` covers."""
+    is_outdated: bool = False
+    """True if a directory in use has no marker, or has a copy of it, whose original would count too."""
+
+
+@dataclass(frozen=True, slots=True)
 class MountFacts:
-    """Where the data of etcd, containerd, the kubelet, the registry and SealCluster are."""
+    """Where the data of etcd, containerd, the kubelet, the registry and SealCluster are. A worker with markers is not asked."""
 
     directories: tuple[str, ...] = ()
     """The data directories, both as they are configured and with their links resolved."""
@@ -340,6 +356,7 @@ class HostFacts:
     """Data directories on a file system that refuses writes."""
     next_boot: NextBoot | None = None
     """Only observed with `FactsQuery.next_boot`."""
+    data: DataFacts = field(default_factory=DataFacts)
     mounts: MountFacts = field(default_factory=MountFacts)
     """Only observed with `FactsQuery.registry`, which is set for all hosts of the inventory."""
     registry_empty: bool = False

@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING
 
 from sealcluster.core.activities import Activity, host_activities
 from sealcluster.core.data_identity import DataLoss
+from sealcluster.core.data_markers import missing_data
 from sealcluster.core.drains import Purpose, drained_for
 from sealcluster.core.facts import HostFacts, JournalEntry
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, ROOTFS_PARTS_JOB
 from sealcluster.core.plan import Problem
 from sealcluster.core.reuse import cached_property, with_clocks
 from sealcluster.core.state import InventoryEntry, Outage, Step, Treatment
-from sealcluster.core.symptoms import Symptom
+from sealcluster.core.symptoms import Part, Symptom
 
 if TYPE_CHECKING:
     from sealcluster.api import Host
@@ -90,6 +91,16 @@ class HostView:
     def activities(self) -> frozenset[Activity]:
         """What it is busy with."""
         return host_activities(self)
+
+    @property
+    def missing_data(self) -> tuple[str, ...]:
+        """The directories in which its data are not to be found."""
+        return missing_data(self)
+
+    @property
+    def lacks_data(self) -> bool:
+        """True once missing data count as a fault. In the reboot for an update, a disk may come late."""
+        return any(symptom.part is Part.MOUNT for symptom in self.symptoms)
 
     def with_outage(self, outage: Outage | None) -> HostView:
         """A copy with this record of an outage."""

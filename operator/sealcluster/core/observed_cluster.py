@@ -277,9 +277,11 @@ class ObservedCluster:
     def registry_hosts(self) -> tuple[HostView, ...]:
         """Hosts whose registry we fill: those with the role, else the control-plane host on record, else the first fit one.
 
-        A host that has been down for REGISTRY_PATIENCE is the last choice. In a redundant cluster there is one, and the others copy from it.
+        A host that has been down for REGISTRY_PATIENCE, or that lacks data, is the last choice. In a redundant cluster there is one, and
+        the others copy from it.
         """
         down = {h.name for h in self.desired if self.down(h) and h.unreachable_for >= REGISTRY_PATIENCE}
+        down |= {h.name for h in self.desired if h.lacks_data and self.cluster.reachable}
         named = tuple(h for h in self.desired if "registry" in h.roles)
         if named:
             return tuple(sorted(named, key=lambda h: h.name in down))[: 1 if self.redundant else None]
@@ -352,11 +354,10 @@ class ObservedCluster:
 
     @cached_property
     def leader(self) -> HostView | None:
-        """A reachable control-plane host whose API server answers: the first in the spec's order. It need not be etcd's leader."""
-        for host in self.serving_control_plane:
-            if host.facts is not None and host.name in self.cluster.ready_control_plane and not host.set_aside:
-                return host
-        return None
+        """A reachable control-plane host whose API server answers: the first that has its data. It need not be etcd's leader."""
+        ready = (host for host in self.serving_control_plane if host.name in self.cluster.ready_control_plane)
+        usable = [host for host in ready if host.facts is not None and not host.set_aside]
+        return min(usable, key=lambda host: bool(host.missing_data), default=None)
 
     @cached_property
     def init_host(self) -> HostView | None:

@@ -20,6 +20,7 @@ from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
 from sealcluster.render.static_pods import HAPROXY_NAME, LVSCARE_NAME
 from sealcluster.rules.encryption import foreign_key_file
 from sealcluster.rules.load_balancer import balancer_targets
+from sealcluster.rules.missing_data import volume_directories
 from sealcluster.rules.preflight.network import checked_ports
 from sealcluster.rules.preflight.port_numbers import join_ports, member_ports
 from sealcluster.rules.pull_port import endpoints
@@ -49,6 +50,7 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
         directories=spec.kubeadm.patch_directories,
         rootfs=paths.rootfs(known.desired.name) if in_inventory else "",
         registry=paths.registry_tree(known.desired.name) if in_inventory else "",
+        volumes=volume_directories(spec),
         static_pods=tuple(zip(STATIC_PODS, (2379, int(spec.endpoint.port), 10257, 10259), strict=True)) if has_etcd else (),
         proxies=_proxies(known, host),
         pod=_is_pod_test_due(known, host, has_network=network is not None),

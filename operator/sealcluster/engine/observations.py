@@ -105,15 +105,15 @@ class Observation:
         """The symptoms that every observation has shown for `LASTING` seconds."""
         return tuple(symptom for symptom, since in (self.symptoms or {}).items() if self.facts_at - since >= LASTING)
 
-    def track_symptoms(self, now: float, at_once: Collection[Part] = (), of_mounts: Symptom | None = None) -> None:
+    def track_symptoms(self, now: float, at_once: Collection[Part] = (), of_data: Symptom | None = None) -> None:
         """Update `symptoms` from the facts that were observed at `now`. Those of the parts in `at_once` need not last.
 
         Nor need those of the first observation: a command may not look again, and a new operator must not call a sick host Ready.
-        `of_mounts` also counts for a host that does not seem to have joined, because its journal may be on the missing disk.
+        `of_data` also counts for a host that does not seem to have joined, because its journal may be on the missing disk.
         """
         found: Iterable[Symptom] = symptoms(self.facts) if self.facts is not None and self._boot_and_join() is not None else ()
-        if of_mounts is not None:
-            found = (of_mounts, *found)
+        if of_data is not None:
+            found = (of_data, *found)
         former = self.symptoms
         since = _first_seen(list(found), former or {}, now)
         self.symptoms = {each: float("-inf") if former is None or each.part in at_once else time for each, time in since.items()}

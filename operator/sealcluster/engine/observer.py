@@ -10,12 +10,12 @@ from dataclasses import dataclass, field, replace
 from sealcluster.api import DeletionPolicy, Host, Reason
 from sealcluster.core.activities import was_powered_on
 from sealcluster.core.api_server_files import check_text, is_on_hosts
+from sealcluster.core.data_markers import data_symptom
 from sealcluster.core.drains import Purpose, drained_for
 from sealcluster.core.errors import HostAnswers, SealError, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.generation import Generation
 from sealcluster.core.host_view import BOOT_TIME, HostView
-from sealcluster.core.mounts import mount_symptom
 from sealcluster.core.network_facts import misses_service_changes
 from sealcluster.core.plan import CONNECT, Failure, Problem
 from sealcluster.core.ports import FactsQuery, Fence, HostPort, HostTarget
@@ -346,14 +346,14 @@ class Observer(Knowledge):
         is_treated = self.state.is_treated(name)
         entry = self.state.inventory.get(name)
         is_drained = drained_for(entry) is not None
-        of_mounts = mount_symptom(HostView(name, entry=entry, facts=observation.facts))
+        of_data = data_symptom(HostView(name, entry=entry, facts=observation.facts))
         if is_treated or self.network.conclusive:
-            observation.track_symptoms(now, tuple(Part), of_mounts)
+            observation.track_symptoms(now, tuple(Part), of_data)
         else:
             at_once = [Part.POD, Part.UNANSWERED] if is_first_test else []
             if not is_drained:  # a disk that comes late in the reboot for an update must not end the command
                 at_once.append(Part.MOUNT)
-            observation.track_symptoms(now, at_once, of_mounts)
+            observation.track_symptoms(now, at_once, of_data)
         lacks_agent = bool(observation.symptoms) and (not self.cluster.reachable or name in self.network_verdict().without_agent)
         observation.track_verdict(now, is_treated=is_treated, lacks_agent=lacks_agent)
         if is_drained:

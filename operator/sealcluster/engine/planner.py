@@ -15,7 +15,7 @@ from sealcluster.core.reuse import reusable
 from sealcluster.core.view import ClusterView
 from sealcluster.phases import TEARDOWN, Phase
 from sealcluster.phases.adopt import Adopt
-from sealcluster.rules import disruption, mounts
+from sealcluster.rules import disruption
 from sealcluster.rules.gate import Gate
 
 log = logging.getLogger("sealcluster.engine")
@@ -41,7 +41,7 @@ class Planner:
         for name, phase in phases.items():
             if not plans[name].finished:
                 plans[name] = gate.admit(plans[name], phase.permit, partial(phase.permit_of, view), phase.title)
-        return plans if view.deleting else disruption.admit(view, mounts.admit(view, plans))
+        return plans if view.deleting else disruption.admit(view, plans)
 
     def _has_a_part(self, view: ClusterView, phase: Phase) -> bool:
         """Return False for a phase whose work nobody wants: a deletion replaces the spec, and adopted hosts are not ours."""

@@ -15,7 +15,6 @@ from sealcluster.api import TAKE_OVER_ANNOTATION, SealClusterSpec
 from sealcluster.core.activities import has_existed
 from sealcluster.core.errors import SealError
 from sealcluster.core.generation import Generation, new_manager
-from sealcluster.core.mounts import mounts_to_record
 from sealcluster.core.plan import Action, Hold
 from sealcluster.core.state import RanRecord, StateRecord
 from sealcluster.core.view import ClusterView
@@ -95,8 +94,6 @@ class RecordsGuard:
             return False
         if not witnesses:  # old records could count up to the hosts' generation unnoticed
             return False
-        if await self._record_mounts(view):
-            return True
         if await self._leave_running_spec(view, work):
             return True
         current = view.state.current_generation
@@ -108,12 +105,6 @@ class RecordsGuard:
         staying = (host for host in witnesses if not host.set_aside and not host.leaving)
         behind = [host.name for host in staying if host.facts is not None and host.facts.generation != current]
         return await self._announce(behind, current)
-
-    async def _record_mounts(self, view: ClusterView) -> bool:
-        """Record the mounts that hold the data of our hosts. This is no action, because it changes nothing but the record."""
-        observed = {name: mounts_to_record(host) for name, host in view.hosts.items() if host.entry is not None and view.owns(host)}
-        changed = {name: mounts for name, mounts in observed.items() if mounts != view.state.inventory[name].mounts}
-        return bool(changed) and await self._update(lambda state: state.with_mounts(changed))
 
     async def _leave_running_spec(self, view: ClusterView, work: Sequence[Action]) -> bool:
         """Return from the spec that ran (`RanRecord`) to the desired one, and forget it once no host runs it."""

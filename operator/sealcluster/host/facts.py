@@ -18,10 +18,10 @@ from sealcluster.core.paths import API_SERVER_FILES
 from sealcluster.core.ports import FactsQuery
 from sealcluster.core.redact import whole_words
 from sealcluster.host import host_records, linux
+from sealcluster.host.data_markers import parse_data, parse_mounts
 from sealcluster.host.etcd import parse_etcd
 from sealcluster.host.health import with_test_results
 from sealcluster.host.image_content import content_values, parse_content
-from sealcluster.host.mounts import parse_mounts
 from sealcluster.host.network_probe import parse_pod_probe, parse_probe, probe_lines
 from sealcluster.host.next_boot import parse_next_boot
 from sealcluster.host.output import sections, text
@@ -64,6 +64,7 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
         "PROXIES": [f"{name} {port:04X}" for name, port in query.proxies],
         "POD_WAIT": POD_WAIT,
         "REGISTRY": query.registry,
+        "VOLUMES": list(query.volumes),
         "PORTS": " ".join(f"{port:04X}" for port in query.ports),
         "TOOLS": " ".join(sorted(needs.commands)),
         "MODULES": " ".join(sorted(needs.modules)),
@@ -179,6 +180,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         starting_units=_never_restarted(query.units, word),
         missing_resolver=word("missing-resolver"),
         unwritable=tuple(printable(line, MAX_WORD) for line in lines("unwritable")[:4]),
+        data=parse_data(lines),
         mounts=parse_mounts(lines),
         registry_empty="registry-empty" in raw,
         pod_crashes=_crashes(query, lines),

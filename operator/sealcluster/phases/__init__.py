@@ -22,6 +22,7 @@ from sealcluster.phases.etcd_restore import EtcdRestore
 from sealcluster.phases.etcd_snapshots import EtcdSnapshots
 from sealcluster.phases.etcd_space import EtcdSpace
 from sealcluster.phases.firewall import Firewall
+from sealcluster.phases.guard_data import GuardData
 from sealcluster.phases.hosts_file import HostsFile
 from sealcluster.phases.init_control_plane import InitControlPlane
 from sealcluster.phases.join_control_plane import JoinControlPlane
@@ -73,6 +74,7 @@ PHASES: tuple[Phase, ...] = (
     KubeletCertificates(),
     LoadBalancer(),
     ControlPlaneAddress(),
+    GuardData(),
     DriftRepair(),
     RepairHosts(),
     EtcdSpace(),

@@ -34,7 +34,7 @@ class StoreBackups(Phase):
 
     name = BACKUPS
     title = "storing backups"
-    permit = CLUSTER_WORK.also_during(Activity.DATA_LOSS).without(Input.HOST_FILES)
+    permit = CLUSTER_WORK.also_during(Activity.DATA_LOSS, Activity.MISSING_DATA).without(Input.HOST_FILES)
     installs = False
 
     def __init__(self, *, at_once: bool = False) -> None:

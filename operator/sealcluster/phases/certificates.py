@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.core import paths
+from sealcluster.core.activities import Activity
 from sealcluster.core.authorities import in_use, rotating
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest, digest_items
@@ -47,7 +48,7 @@ from sealcluster.rules.gate import Gate
 from sealcluster.rules.kubeadm_inputs import certificate_policy, with_present_names
 
 ISSUE = ActionType("issue", "issue certificates", Stops.NOTHING)
-RENEW = ActionType("renew", "renew certificates", Stops.NOTHING, permit=UPKEEP.also_during(*WITHOUT_ETCD))
+RENEW = ActionType("renew", "renew certificates", Stops.NOTHING, permit=UPKEEP.also_during(*WITHOUT_ETCD, Activity.MISSING_DATA))
 RESTART = ActionType("restart", "restart the controller manager and the scheduler", Stops.CONTROLLERS)
 RESTART_ALL = ActionType("restart", "restart the controller manager, the scheduler and the API server", Stops.API_SERVER)
 """The restart while the certificate authorities are replaced, and in an adopted cluster.

@@ -20,7 +20,7 @@ class CheckBmcs(Phase):
 
     name = CHECK_BMCS
     title = "checking BMCs"
-    permit = UPKEEP.also_during(Activity.DATA_LOSS, *OUT_OF_SERVICE, Activity.PREPARATION)
+    permit = UPKEEP.also_during(Activity.DATA_LOSS, *OUT_OF_SERVICE, Activity.PREPARATION, Activity.MISSING_DATA)
     installs = False
 
     def plan(self, view: ClusterView) -> PhasePlan:

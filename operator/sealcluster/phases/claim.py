@@ -21,7 +21,10 @@ from sealcluster.rules.preflight.reach import after_port_tests
 CLAIM = ActionType("claim", "claim", Stops.NOTHING)
 # A host may get another address at any time, and leave the spec right afterwards. Only its record changes then.
 UPDATE = ActionType(
-    "update", "update its record", Stops.NOTHING, permit=UPKEEP.also_during(*WITHOUT_ETCD, *OUT_OF_SERVICE, Activity.PREPARATION)
+    "update",
+    "update its record",
+    Stops.NOTHING,
+    permit=UPKEEP.also_during(*WITHOUT_ETCD, *OUT_OF_SERVICE, Activity.PREPARATION, Activity.MISSING_DATA),
 )
 
 

@@ -217,6 +217,8 @@ def _reason_not_to_begin(view: ClusterView, request: str) -> Wait | None:
     if not view.restoring and _images_are_being_pulled(view):
         return waits.CLUSTER_IMAGES  # they tell whether the control plane returns to an earlier version
     for host in view.control_plane:
+        if host.missing_data and not view.restoring:  # it would stop all members, and could not end
+            return waits.for_person(f"the missing data of {host.name}", host.name)
         if cannot_stay(view, host) and not host.set_aside:
             return waits.for_step(f"{host.name} to move to its new address", "move-hosts", host.name, "move")
     if any(action.phase == ETCD_RESTORE and action.type in (RETURN, RESTORE) for action in view.running.values()):

@@ -24,7 +24,8 @@ class Firewall(Phase):
 
     name = FIREWALL
     title = "opening firewalls"
-    permit = UPKEEP.also_during(*WITHOUT_ETCD, Activity.REMOVAL, *OUT_OF_SERVICE, Activity.PREPARATION)  # such a host still is a member
+    # Such a host still is a member.
+    permit = UPKEEP.also_during(*WITHOUT_ETCD, Activity.REMOVAL, *OUT_OF_SERVICE, Activity.PREPARATION, Activity.MISSING_DATA)
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan new rules for each host whose firewall has outdated ones."""

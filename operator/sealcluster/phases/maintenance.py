@@ -31,7 +31,7 @@ class Maintenance(Phase):
 
     name = "maintenance"
     title = "putting hosts into maintenance"
-    permit = UPKEEP.also_during(Activity.DATA_LOSS, *OUT_OF_SERVICE, Activity.PREPARATION)
+    permit = UPKEEP.also_during(Activity.DATA_LOSS, *OUT_OF_SERVICE, Activity.PREPARATION, Activity.MISSING_DATA)
     installs = False
     host_state = HostState.MAINTENANCE
     changes_nodes = True

@@ -21,7 +21,7 @@ class NodeSettings(Phase):
 
     name = "node-settings"
     title = "updating labels and taints"
-    permit = UPKEEP.also_during(Activity.OUTAGE)  # only the Node is changed
+    permit = UPKEEP.also_during(Activity.OUTAGE, Activity.MISSING_DATA)  # only the Node is changed
     installs = False
     changes_nodes = True
 

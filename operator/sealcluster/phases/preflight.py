@@ -72,6 +72,8 @@ def _is_reported(view: ClusterView, check: Check, prepared: frozenset[str]) -> b
     if check.scope != CLUSTER and check.host in prepared:
         return False
     concerns_one_host = check.scope != CLUSTER and check.host in view.hosts
+    if concerns_one_host and view.hosts[check.host].missing_data:  # without its journal it looks new, and people would be told to clean it
+        return False
     concerned = (view.hosts[check.host],) if concerns_one_host else view.desired
     if not all(view.joined(host) for host in concerned):
         return True

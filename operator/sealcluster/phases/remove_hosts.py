@@ -310,7 +310,7 @@ class RemoveHosts(Phase):
         if refusal := reason_to_stay(view, host):
             remedy = "put its entry in spec.hosts back as it was"
             return Problem(Reason.ADOPTION_REFUSED, f"{host.name} is not reset: {refusal}", host.name, self.name, remedy)
-        return missing_disk_problem(host, self.name)
+        return missing_disk_problem(view, host, self.name)
 
     def _next_step_of_rejoin(self, view: ClusterView, host: HostView, *, has_member: bool) -> Step | Problem:
         """Return the next step for a host that nobody has asked to remove. `_action` puts `UNDO_JOIN` in the place of its cleaning."""

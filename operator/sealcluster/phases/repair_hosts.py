@@ -11,7 +11,6 @@ from sealcluster.core.authorisation import NOT_PROVEN
 from sealcluster.core.drains import Purpose, drain_of
 from sealcluster.core.errors import JobFailed, TerminalError
 from sealcluster.core.host_view import UNTREATED, HostView
-from sealcluster.core.mounts import missing_mounts
 from sealcluster.core.ops import HealHost, Job, Reboot, RebuildRuntime
 from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
@@ -195,8 +194,8 @@ def _reason_to_refuse(view: ClusterView, name: str) -> str:
         return f"another tool has set {name} up; convert the cluster first"
     if host.set_aside:
         return f"{name} is in maintenance; end that first"
-    if missing := missing_mounts(host):
-        return f"{missing[0]} is not mounted on {name}; mount it first"
+    if missing := host.missing_data:
+        return f"{name} lacks its data in {missing[0]}; mount their disk or give them up first"
     return f"{name} does not answer over SSH; power cycle it" if host.facts is None and not host.booting else ""
 
 

@@ -37,7 +37,9 @@ class Teardown(Phase):
 
     name = "teardown"
     title = "cleaning hosts"
-    permit = CLUSTER_WORK.also_during(Activity.DELETION, *WITHOUT_ETCD, Activity.REMOVAL, *OUT_OF_SERVICE, Activity.PREPARATION)
+    permit = CLUSTER_WORK.also_during(
+        Activity.DELETION, *WITHOUT_ETCD, Activity.REMOVAL, *OUT_OF_SERVICE, Activity.PREPARATION, Activity.MISSING_DATA
+    )
     cancel_on_deletion = False
     exclusive_jobs = frozenset({CLEAN_JOB})
 
@@ -78,7 +80,7 @@ class Teardown(Phase):
             return None if is_coming_on(view, host) else lost_host_problem(view, host, self.name)
         match ownership(view, host):
             case Answer.UNKNOWN:
-                return missing_disk_problem(host, self.name)
+                return missing_disk_problem(view, host, self.name)
             case Answer.YES:
                 return self._plan_cleaning(view, host, workers_left)
             case Answer.NO:

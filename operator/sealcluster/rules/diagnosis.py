@@ -4,7 +4,7 @@ No action waits for a diagnosis, so it cannot hold back what would fix it. `rule
 """
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from sealcluster.core.activities import Activity
 from sealcluster.core.host_view import HostView
@@ -12,11 +12,13 @@ from sealcluster.core.permits import UPKEEP
 from sealcluster.core.symptoms import Part, Symptom
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption import is_stopping
+from sealcluster.rules.missing_data import remedy_for_missing_data
 
 WRONG_CLOCK = 300.0
 """Seconds by which a wrong clock differs. Kubernetes dates new certificates back by as much."""
 _SUSPENDING = frozenset({Activity.DELETION, Activity.RESTORE, Activity.REBUILD})
 """What stops the parts of a cluster on purpose."""
+_JUDGED = UPKEEP.also_during(Activity.MISSING_DATA)
 _SET_CLOCK = "set the clock, and run a time service such as chrony"
 
 
@@ -44,11 +46,11 @@ def diagnoses(view: ClusterView) -> tuple[Diagnosis, ...]:
 
 def _diagnose(view: ClusterView, host: HostView, true_time: float) -> Diagnosis | None:
     """Return the first cause on a host. One that is out of service, or that does not answer, is not judged."""
-    if host.facts is None or not UPKEEP.allows(host):
+    if host.facts is None or not _JUDGED.allows(host):
         return None
     # Our own work unmounts nothing, and the journal that shows the host's join may be on the missing disk.
     if unmounted := next((symptom for symptom in host.symptoms if symptom.part is Part.MOUNT), None):
-        return Diagnosis(host.name, unmounted)
+        return Diagnosis(host.name, replace(unmounted, remedy=remedy_for_missing_data(view, host)))
     found = own_symptoms(view, host)
     offset = view.clock_of(host) - true_time
     if abs(offset) > WRONG_CLOCK:

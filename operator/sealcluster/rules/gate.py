@@ -34,6 +34,7 @@ _END_OF: Mapping[Activity, Callable[[str], Wait]] = {
     Activity.UPDATE: waits.update,
     Activity.REPAIR: lambda host: waits.for_health(f"the repair of {host} to end", host),
     Activity.PREPARATION: lambda host: waits.for_step(f"the preparation of {host}", PREPARE_HOSTS, host),
+    Activity.MISSING_DATA: waits.data,
 }
 """The wait for the end of each activity, from the name of the action's host."""
 

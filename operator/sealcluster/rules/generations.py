@@ -23,7 +23,6 @@ from sealcluster.core.digest import digest
 from sealcluster.core.generation import Generation, new_manager
 from sealcluster.core.host_view import HostView
 from sealcluster.core.key_files import OBSERVED_FILES
-from sealcluster.core.mounts import missing_mounts
 from sealcluster.core.objects import short_list
 from sealcluster.core.plan import Hold, Problem
 from sealcluster.core.ports import PKI
@@ -267,7 +266,7 @@ def no_longer_claimed_hosts(view: ClusterView) -> list[HostView]:
     for host in view.hosts.values():
         if host.entry is None or host.entry.has_begun_to_leave or host.facts is None:
             continue
-        if missing_mounts(host):  # its owner file may be on that disk
+        if host.missing_data:  # its owner file may be on a missing disk
             continue
         if not view.owns(host) and host.name not in busy:
             unclaimed.append(host)

@@ -7,10 +7,10 @@ from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.api.removals import removal_period
 from sealcluster.core.activities import Activity
+from sealcluster.core.data_markers import OUR_DIRECTORY, describe_missing
 from sealcluster.core.facts import ObservedMember
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
-from sealcluster.core.mounts import holds_our_directory, missing_mounts, mount_symptom
 from sealcluster.core.permits import CLUSTER_WORK
 from sealcluster.core.plan import ActionType, Problem, Stops
 from sealcluster.core.quorum import etcd_state
@@ -19,6 +19,7 @@ from sealcluster.core.state import Departure, InventoryEntry, RemovedMachine, St
 from sealcluster.core.unknown import UNKNOWN, Answer, Unknown
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.commands import loss_command, offer, removal_commands
+from sealcluster.rules.missing_data import lacks_journal, remedy_for_missing_data
 
 REMOVE_MEMBER = ActionType(
     "remove-member", "remove the etcd member of {subject}", Stops.MEMBER, permit=CLUSTER_WORK.also_during(Activity.REMOVAL)
@@ -155,16 +156,17 @@ def ownership(view: ClusterView, host: HostView) -> Answer:
 
 
 def _lacks_our_disk(host: HostView) -> bool:
-    """Return True if the host shows no owner file, and the disk that had it is not mounted."""
-    return not host.claimed and any(holds_our_directory(point) for point in missing_mounts(host))
+    """Return True if the host lacks the data that had its owner file, and no person has said to ignore that."""
+    is_ignored = host.facts is not None and OUR_DIRECTORY in host.facts.data.ignored
+    return lacks_journal(host) and not is_ignored
 
 
-def missing_disk_problem(host: HostView, phase: str) -> Problem | None:
-    """Return the problem of a host that only looks cleaned because our directory is not mounted, or None."""
-    symptom = mount_symptom(host)
-    if symptom is None or not _lacks_our_disk(host):
+def missing_disk_problem(view: ClusterView, host: HostView, phase: str) -> Problem | None:
+    """Return the problem of a host that only looks cleaned because our directory lacks its data, or None."""
+    if not _lacks_our_disk(host):
         return None
-    return Problem(Reason.HOST_NOT_CLEAN, f"{host.name} cannot be cleaned: {symptom.text}", host.name, phase, symptom.remedy)
+    text = f"{host.name} cannot be cleaned: {describe_missing(host)}"
+    return Problem(Reason.HOST_NOT_CLEAN, text, host.name, phase, remedy_for_missing_data(view, host))
 
 
 def ours(view: ClusterView, host: HostView) -> bool:

@@ -4,9 +4,9 @@ One missing Node was probably deleted. Several point to a common cause, which jo
 """
 
 from sealcluster.api.conditions import Reason
+from sealcluster.core.data_markers import holds_our_directory
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
-from sealcluster.core.mounts import holds_our_directory, missing_mounts
 from sealcluster.core.objects import short_list
 from sealcluster.core.plan import Problem
 from sealcluster.core.state import StateRecord
@@ -57,7 +57,7 @@ def several_missing_problem(view: ClusterView, names: list[str], phase: str) -> 
 
 def _takes_repairs(host: HostView) -> bool:
     """Return True if a request to repair this joined host in service is accepted."""
-    return host.facts is not None and not host.foreign and not missing_mounts(host)
+    return host.facts is not None and not host.foreign and not host.missing_data
 
 
 def pending_update_problem(view: ClusterView, host: HostView, phase: str) -> Problem | None:
@@ -100,8 +100,8 @@ def missing_for_rejoin(view: ClusterView, host: HostView) -> Wait | None:
     facts = host.facts
     if facts is None:
         return waits.answer(host.name)
-    if missing := missing_mounts(host):
-        return waits.for_health(f"{missing[0]} to be mounted on {host.name}", host.name)
+    if host.missing_data:
+        return waits.data(host.name)
     if not view.desired_images(host):
         return waits.CLUSTER_IMAGES
     if facts.directories_missing:

@@ -47,6 +47,11 @@ def etcd_change(name: str) -> Wait:
     return for_time(f"the etcd change on {name}", name)
 
 
+def data(host: str) -> Wait:
+    """Return the wait for a host's missing data to be back, or to be given up."""
+    return for_health(f"the missing data of {host}", host)
+
+
 def maintenance(name: str) -> Wait:
     """Return the wait for the end of a host's maintenance."""
     return for_person(f"the maintenance of {name} to end", name)

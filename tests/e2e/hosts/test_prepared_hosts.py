@@ -3,11 +3,9 @@
 import contextlib
 import functools
 import json
-import os
 import re
 import threading
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
 from urllib.parse import urlsplit
 
 import pytest
@@ -17,7 +15,7 @@ from labkit import containerd_edits
 from labkit.built_in import HELLO, mirror_of
 from labkit.cluster import Cluster
 from labkit.firmware import firmware
-from labkit.host_scripts import empty_disk, example
+from labkit.host_scripts import attach_disk, empty_disk, example
 from labkit.product import journal, touched
 from sealab import debian, faults
 from sealab.mirror import FLANNEL
@@ -28,18 +26,6 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 POOL = {"example.com/pool": "compute"}
 PLAIN, CHOSEN, REPLACEMENT = "m2", "m3", "m4"
 DRIVER = {"name": "driver", "hostSelector": POOL, "script": "[ -e /usr/bin/kubelet ] || touch /run/sealcluster-reboot"}
-DISK_UNIT = """\
-[Unit]
-Description=Does what udev would: shows the disk, and has it mounted as /etc/fstab says
-Before=containerd.service ssh.service
-[Service]
-Type=oneshot
-ExecStart=mknod {device} b 7 {minor}
-ExecStart=ln -s {device} /dev/data-disk
-ExecStart=-mount /var/lib/containerd
-[Install]
-WantedBy=multi-user.target
-"""
 
 
 class Proxy(SimpleHTTPRequestHandler):
@@ -63,8 +49,7 @@ def here(module_site):
         site.disks = {name: stack.enter_context(empty_disk(site.folder / name, 3072)) for name in (PLAIN, CHOSEN, REPLACEMENT)}
         for name, device in site.disks.items():
             machine = site.lab.machines[name]
-            unit = DISK_UNIT.format(device=device, minor=os.minor(Path(device).stat().st_rdev))
-            machine.exec("cat >/etc/systemd/system/disk.service && systemctl enable --now disk", input=unit.encode())
+            attach_disk(machine, device, "/var/lib/containerd")
             machine.exec("rm -f /etc/apt/sources.list.d/* && echo 'deb [trusted=yes] http://packages.invalid ./' >/etc/apt/sources.list")
         site.booted = stack.enter_context(firmware(site.lab, faults))
         yield site

@@ -72,7 +72,9 @@ def test_an_upgrade_and_a_rollback_leave_clusters_alone(site, tmp_path):
     second = management.pod()
     assert second not in ("", first)
     wait_for("this release to find nothing to do", settled, 120)
-    assert on_machine(m2) == made
+    wait_for("markers in the data directories", lambda: ("done", "mark-data") in journal(m2), 120)
+    steps, services = on_machine(m2)
+    assert ({step for _, step in steps[len(made[0]) :]} - {"fence"}, services) == ({"mark-data"}, made[1])
 
     kubeconfig = tmp_path / "shop.kubeconfig"
     kubeconfig.write_text(

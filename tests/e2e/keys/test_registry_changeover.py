@@ -44,7 +44,7 @@ def test_it_gets_a_warning_and_nothing_else(made):
     before = journal(made.worker)
     done = made.here.apply(made.document, timeout=120)
     assert WARNING in " ".join((done.stdout + done.stderr).split())
-    assert journal(made.worker) == before
+    assert {step for _, step in journal(made.worker)[len(before) :]} <= {"fence", "mark-data"}
     assert ("started", "registry-access") not in journal(made.first)
 
 

@@ -14,8 +14,11 @@ CLUSTERS = {"small": (["m1"], ["m2", "m3"]), "large": (["m4", "m5", "m6"], ["m7"
 FIRST = {name: control_plane[0] for name, (control_plane, _) in CLUSTERS.items()}
 ADD_DISK = "mkdir -p /var/etcd-disk /var/lib/etcd && echo '/var/etcd-disk /var/lib/etcd none bind,nofail 0 0' >>/etc/fstab"
 REMOVE_DISK = r"sed -i '\#/var/lib/etcd#d' /etc/fstab"
-AS_BEFORE_RECIPE_5 = "rm /etc/kubernetes-mounts/kubelet"
-NOT_MOUNTED = "mounted at /var/lib/etcd"
+UNGUARDED = "/etc/systemd/system/kubelet.service.d/05-unguarded.conf"
+AS_BEFORE_RECIPE_5 = (
+    f"(echo '[Service]' && echo ExecStartPre= && grep ^ExecStartPre /etc/systemd/system/kubelet.service | grep -v wait-for) >{UNGUARDED}"
+)
+NOT_MOUNTED = "its data are missing in /var/lib/etcd"
 OUTAGE = 600
 """Seconds without the disk. Every automatic repair and rejoin would have begun by then."""
 
@@ -67,7 +70,9 @@ def objects(fleet, name):
 
 
 def journals(fleet, hosts):
-    return {host: journal(fleet.site.lab.machines[host]) for host in hosts}
+    """Return the jobs of these hosts, without those by which another host's registry takes the first place."""
+    lines = {host: journal(fleet.site.lab.machines[host]) for host in hosts}
+    return {host: [step for _, step in lines[host] if not re.search("regist|hosts|keep", step)] for host in hosts}
 
 
 def test_a_missing_disk_costs_nothing_but_the_mount(fleet, limit):
@@ -88,7 +93,7 @@ def test_a_missing_disk_costs_nothing_but_the_mount(fleet, limit):
         time.sleep(10)
     assert journals(fleet, others) == others
 
-    reboot_after(fleet, ADD_DISK)
+    reboot_after(fleet, f"rm -f {UNGUARDED}; {ADD_DISK}")
     for name in CLUSTERS:
         fleet.ready(name)
         assert objects(fleet, name) == before[name]
@@ -99,7 +104,7 @@ def test_one_of_three_members_gets_its_disk_back_after_it_has_started_empty(flee
     reboot_after(fleet, f"{REMOVE_DISK} && {AS_BEFORE_RECIPE_5}", ["large"])
     message_with(fleet, "large", NOT_MOUNTED)
     fleet.told("etcd to start", lambda: first.exec("test -d /var/lib/etcd/member/wal", check=False).returncode == 0, 120, "large")
-    reboot_after(fleet, f"rm -rf /var/lib/etcd/member; {ADD_DISK}", ["large"])
+    reboot_after(fleet, f"rm -rf /var/lib/etcd/member {UNGUARDED}; {ADD_DISK}", ["large"])
     follow_remedy(fleet, "large", "repair")
     assert objects(fleet, "large") == before
 
@@ -109,9 +114,10 @@ def test_the_kubelet_waits_for_the_disk_and_the_remedy_does_without_it(fleet):
     reboot_after(fleet, REMOVE_DISK)
     for name, host in FIRST.items():
         machine = fleet.site.lab.machines[host]
-        line, file = re.search(r"add the line (\S+) to (\S+)", message_with(fleet, name, "add the line")).groups()
+        message_with(fleet, name, "acknowledge-data=")
         assert machine.exec("crictl ps -q --name etcd").stdout == b""
-        machine.exec(f"echo {line} >>{file}")
+        asked = re.search(r"sealcluster\.io/acknowledge-data=[^\s;]+", fleet.condition("Stalled", name)["message"])
+        fleet.kubectl("annotate", "sealcluster", name, "--overwrite", asked[0])
     follow_remedy(fleet, "small", "restore")
     follow_remedy(fleet, "large", "repair")
     assert objects(fleet, "large") == before["large"]

@@ -57,7 +57,7 @@ def assert_pod_works(here, host, name):
 
 
 def assert_no_alarm(here):
-    assert [e["note"] for e in here.events() if "lost its data" in e["note"] or "not mounted" in e["note"]] == []
+    assert [e["note"] for e in here.events() if "lost its data" in e["note"] or "data are missing" in e["note"]] == []
 
 
 def test_a_member_that_was_frozen_during_writes_has_lost_nothing(here):
@@ -99,7 +99,7 @@ def test_the_first_host_takes_snapshots_and_waits_for_its_disk_after_its_rejoin(
     before = snapshots(here, "m1")
     here.kubectl("annotate", "sealcluster", "ha", "sealcluster.io/snapshot=after-rejoin")
     here.told("a new snapshot", lambda: snapshots(here, "m1") - before, 120)
-    assert "/var/lib/etcd " in run(here, "m1", "cat /etc/kubernetes-mounts/kubelet")
+    assert " etcd /var/lib/etcd" in run(here, "m1", "grep -x -F -f /var/etcd-disk/sealcluster-data /etc/kubernetes/data-directories")
     assert_no_alarm(here)
 
 

@@ -60,6 +60,12 @@ def test_a_disk_or_directory_in_use_stays_as_it_is(host, disk, tmp_path, before,
     assert (tmp_path / "etc/fstab").read_text() == FSTAB
 
 
+def test_an_empty_disk_takes_the_place_of_one_that_has_died(host, disk, tmp_path):
+    done = host("bash data-disk.sh; umount /var/lib/containerd; wipefs -q --all $DEVICE; bash data-disk.sh", DEVICE=disk)
+    assert done.returncode == 0, done.stderr
+    assert (tmp_path / "etc/fstab").read_text().count("/var/lib/containerd") == 1
+
+
 def test_a_running_containerd_gets_its_disk_by_a_reboot(host, disk):
     done = host("touch containerd; bash data-disk.sh; ls /run/sealcluster-reboot; ! mountpoint /var/lib/containerd", DEVICE=disk)
     assert done.returncode == 0, done.stderr

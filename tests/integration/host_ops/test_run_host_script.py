@@ -82,6 +82,7 @@ async def test_a_mount_that_hides_the_journal_is_undone_and_named(m1, point):
         ("/var/lib/etcd", "member", 'touch "$TOP/var/lib/etcd/member"', False),
         ("/var/lib/etcd", "lost+found", "", False),
         ("/var/lib/kubelet", "config.yaml", REBOOT, True),
+        ("/opt/local-path-provisioner", "pvc-1_default_db", "", True),
         ("/var/lib/containerd", "io.containerd.metadata.v1.bolt", "", True),
         ("/var/lib/containerd", "io.containerd.metadata.v1.bolt", REBOOT, False),
     ],

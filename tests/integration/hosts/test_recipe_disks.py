@@ -4,27 +4,32 @@ import subprocess
 
 import pytest
 
+from labkit.manifests import ROOT
 from labkit.recipes import copy_recipe
+from sealcluster.host.scripts import load
 
 pytestmark = pytest.mark.privileged
 
 HOST = """
 mount -t tmpfs none /run
-mkdir /run/upper /run/work /run/tools
+mkdir /run/upper /run/work /run/tools /run/in
 mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work none /etc
-for place in /var/lib /mnt; do mount -t tmpfs none $place; done
+for place in /var/lib /mnt /opt; do mount -t tmpfs none $place; done
 ln -s /bin/true /run/tools/systemctl
 PATH=/run/tools:$PATH
 mkdir -p /etc/kubernetes/manifests /etc/kubernetes-mounts /etc/containerd /etc/registry /var/lib/sealcluster/image
 disk() { mkdir -p "$1" && mount -t tmpfs none "$1"; }
 start() { if bash wait-for-mounts.sh "$1" /var/lib/registry; then echo starts; else echo waits; fi; }
 etcd_has() { printf '    - %s\\n' "$@" >/etc/kubernetes/manifests/etcd.yaml; }
+ours() { R='' d=/run sh -uc '. ./libraries.sh; "$@"' sh "$@"; }
+mark() { ours mark_data ''; }
 """
 
 
 @pytest.fixture
 def run(tmp_path):
     scripts = copy_recipe("kubernetes", tmp_path / "image") / "scripts"
+    (scripts / "libraries.sh").write_text("\n".join(map(load, ("base", "data_markers", "marking"))))
 
     def words_of(text):
         command = ["unshare", "--mount", "--pid", "--fork", "--mount-proc", "bash", "-ec", HOST + text]
@@ -36,32 +41,59 @@ def run(tmp_path):
 @pytest.mark.parametrize(
     ("unit", "point", "setup"),
     [
-        ("kubelet", "/var/lib/etcd", "etcd_has --data-dir=/var/lib/etcd"),
-        ("kubelet", "/mnt/fast", "etcd_has --data-dir=/var/lib/etcd --wal-dir=/mnt/fast/wal"),
-        ("kubelet", "/mnt/a disk", "ln -s '/mnt/a disk/kubelet' /var/lib/kubelet"),
-        ("containerd", "/mnt/big", """echo 'root = "/mnt/big/containerd"' >/etc/containerd/config.toml"""),
-        ("registry", "/var/lib/sealos", "ln -s /var/lib/sealos/data/demo/rootfs/registry /var/lib/registry"),
+        ("kubelet", "/var/lib/etcd", "etcd_has --data-dir=/var/lib/etcd; mkdir member"),
+        ("kubelet", "/mnt/fast", "etcd_has --wal-dir=/mnt/fast/wal; mkdir wal; touch wal/0.wal"),
+        ("kubelet", "/mnt/a disk", "ln -s '/mnt/a disk' /var/lib/kubelet; touch config.yaml"),
+        ("kubelet", "/opt/local-path-provisioner", "true"),
+        ("containerd", "/mnt/big", """echo 'root = "/mnt/big"' >/etc/containerd/config.toml; mkdir io.containerd.metadata.v1.bolt"""),
+        ("registry-pull", "/var/lib/sealos", "mkdir data"),
     ],
 )
-def test_a_unit_waits_until_its_disk_is_back_or_ignored(run, unit, point, setup):
+def test_only_its_unit_waits_while_a_disk_is_wrong_or_missing_and_not_ignored(run, unit, point, setup):
+    other = "containerd" if unit == "kubelet" else "kubelet"
     assert run(f"""
-        disk '{point}'; start {unit}; {setup}
-        umount '{point}'; start {unit}; start {unit}
-        disk '{point}'; start {unit}
-        umount '{point}'; printf '{point}' >/etc/kubernetes/ignored-mounts; start {unit}
-    """) == ["starts", "waits", "waits", "starts", "starts"]
+        disk '{point}'; (cd '{point}'; {setup}); mark
+        disk '{point}'; start {unit}; start {other}
+        umount '{point}'; start {unit}
+        umount '{point}'; start {unit}
+        printf '{point}' >/etc/kubernetes/ignored-mounts; start {unit}
+    """) == ["waits", "starts", "starts", "waits", "starts"]
 
 
-def test_a_unit_waits_for_the_disk_behind_a_bind_mount(run):
-    bind = "mkdir -p /mnt/data/k /var/lib/kubelet; mount --bind /mnt/data/k /var/lib/kubelet; start kubelet"
-    assert run(f"disk /mnt/data; {bind}; umount /var/lib/kubelet /mnt/data; {bind}") == ["starts", "waits"]
-
-
-def test_other_mounts_and_a_record_that_cannot_be_written_hold_no_unit_up(run):
+def test_data_that_move_behind_a_bind_mount_are_accepted_and_awaited(run):
     assert run("""
-        mkdir /var/lib/kubelet; mount --bind /var/lib/kubelet /var/lib/kubelet; disk /var/lib/kube; start kubelet
-        umount /var/lib/kubelet /var/lib/kube; mount -o remount,bind,ro /etc; start kubelet
-    """) == ["starts", "starts"]
+        etcd_has --data-dir=/var/lib/etcd; disk /var/lib/etcd; mkdir /var/lib/etcd/member; mark
+        disk /mnt/data; cp -a /var/lib/etcd /mnt/data; umount /var/lib/etcd; mount --bind /mnt/data/etcd /var/lib/etcd; start kubelet
+        umount /var/lib/etcd /mnt/data; start kubelet
+        ours forget_data /var/lib/etcd; start kubelet
+    """) == ["starts", "waits", "starts"]
+
+
+@pytest.mark.parametrize(("how", "then"), [("mv", "true"), ("cp -a", "mark")])
+def test_a_disk_that_is_added_while_the_kubelet_runs_is_awaited(run, how, then):
+    assert run(f"""
+        etcd_has --data-dir=/var/lib/etcd; mkdir -p /var/lib/etcd/member; mark; start kubelet
+        disk /mnt/new; {how} /var/lib/etcd/* /mnt/new; mount --bind /mnt/new /var/lib/etcd; {then}
+        umount /var/lib/etcd; start kubelet
+    """) == ["starts", "waits"]
+
+
+def test_a_unit_of_recipe_5_is_made_to_wait_for_the_present_mounts(run):
+    released = ROOT / "operator/sealcluster/images/builtin/recipes/kubernetes/r5/scripts/wait-for-mounts.sh"
+    assert run(f"""
+        install {released} wait-for-mounts.sh; sed -i 's#$R/usr/bin/kubernetes-wait-for-mounts#./wait-for-mounts.sh#' libraries.sh
+        start kubelet; disk /var/lib/kubelet; ours renew_awaited_mounts
+        umount /var/lib/kubelet; start kubelet
+        ours renew_awaited_mounts; start kubelet
+    """) == ["starts", "waits", "starts"]
+
+
+def test_no_marker_is_left_for_kubeadm_or_after_a_reset(run):
+    assert run("""
+        etcd_has --data-dir=/var/lib/etcd; mkdir -p /var/lib/etcd/member /opt/local-path-provisioner; mark
+        ours forget_data /var/lib/etcd; ours unmark_data
+        find /var/lib /opt /etc/kubernetes -name sealcluster-data -o -name 'data-directories*'; start kubelet
+    """) == ["starts"]
 
 
 @pytest.mark.parametrize("data", ["/mnt/disk", "/mnt/disk/containerd"])

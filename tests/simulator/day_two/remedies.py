@@ -24,6 +24,7 @@ from simulator import entry_edits
 from simulator.day_two import NEW_VERSION, OLD_VERSION
 from simulator.day_two.administrator import Administrator
 from simulator.day_two.lasting import Fault, mentions
+from simulator.day_two.operations import disks
 from simulator.dead_hosts import IF_OFF
 from simulator.model.programs import DROPPED_GATES
 
@@ -135,6 +136,8 @@ def _acceptable(admin: Administrator, problem: Problem, asked: dict[str, str]) -
     """Return the requests that are new and true to the facts. Nobody gives up a machine that can be brought back."""
     assert admin.sim.desired is not None
     if not _given_up_in(asked) <= admin.lost | admin.given_up:
+        return {}
+    if not disks.is_lost(admin, asked.get(ACKNOWLEDGE_DATA_ANNOTATION, "").rpartition(",")[2]):
         return {}
     power = asked.get(POWER_ANNOTATION, "on:")
     if not power.startswith("on:") or problem.host in admin.lost:

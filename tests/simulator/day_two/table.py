@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from sealcluster.api.remedies import ManagedBy
 from simulator.day_two.administrator import Administrator
-from simulator.day_two.operations import applications, drift, faults, hosts, inputs, power, records, requests, updates
+from simulator.day_two.operations import applications, disks, drift, faults, hosts, inputs, power, records, requests, updates
 from simulator.day_two.scenario import Cluster, Origin
 
 _WITH_IMAGES = (Origin.PLAIN, Origin.FLANNEL, Origin.BUILT_IN)
@@ -114,7 +114,10 @@ OPERATIONS: dict[str, Operation] = {
     "sick-host": Operation(faults.sicken_host),
     "incurable-host": Operation(faults.sicken_for_good, weight=0.5),
     "unread-edit": Operation(faults.edit_unread, weight=0.5),
-    "missing-disk": Operation(faults.lose_disk, weight=0.5),
+    "missing-disk": Operation(disks.lose_disk, weight=0.5),
+    "wrong-disk": Operation(disks.mount_wrong_disk, _WITH_IMAGES, weight=0.3),
+    "replaced-disk": Operation(disks.replace_disk, _WITH_IMAGES, weight=0.3),
+    "moved-disk": Operation(disks.move_disk, _WITH_IMAGES, weight=0.3),
     "deleted-nodes": Operation(faults.delete_nodes, hosts=2, weight=0.5),
     "cut-link": Operation(faults.cut_link),
     "jump-host-down": Operation(faults.stop_jump_host, after=("jump-host",), weight=0.5),

@@ -13,7 +13,7 @@ from sealcluster.core.inspection import COMPONENTS, Change, ForeignNode, HostIns
 from sealcluster.core.key_files import OWN_FILES
 from sealcluster.core.ops import PrepareConversion, RefreshImages, ReleaseHost
 from sealcluster.host.forecast import CONTAINERD, KUBELET_FLAGS, Forecast
-from simulator.model import certificate_texts, content_ops, etc_hosts, kubeadm
+from simulator.model import certificate_texts, content_ops, data_markers, etc_hosts, kubeadm
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import KUBELET_CONF, MANIFESTS, PKI, Machine
 from simulator.model.model import Model
@@ -36,6 +36,7 @@ def disown(model: Model, cluster_id: str, network: dict[str, str]) -> None:
     first = next(machine for machine in machines if machine.files.exists(f"{MANIFESTS}/etcd.yaml"))
     for machine in machines:
         machine.release()
+        data_markers.unmark(machine)
         machine.jobs.runs.clear()
         for path in ("/var/lib/sealos", MIRRORS, *(path for path in machine.managed if "encryption" not in path)):
             machine.files.remove(path)

@@ -49,7 +49,8 @@ def _objections(run: Execution) -> Iterator[str]:
         yield "the machine is not claimed"
     if machine.uses_at_claim:
         yield f"the machine was not free: {', '.join(machine.uses_at_claim)}"
-    if has_pods_that_could_leave(run):
+    waits_for_data = any(machine.mounts.values()) and not machine.units.starts_sandboxes()
+    if has_pods_that_could_leave(run) and not waits_for_data:
         yield "the machine is not drained"
     for name in reboots_in_the_way(run):
         yield f"{name} is about to reboot"

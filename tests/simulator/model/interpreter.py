@@ -9,6 +9,7 @@ from simulator.model import (  # noqa: F401 - they fill MODELS
     address_ops,
     authority_ops,
     content_ops,
+    data_marker_ops,
     etcd_ops,
     file_ops,
     firewall_ops,

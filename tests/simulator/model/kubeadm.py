@@ -21,7 +21,7 @@ from sealcluster.core.ops import (
 )
 from sealcluster.core.paths import KUBEADM_PATCHES
 from simulator.clock import true_time
-from simulator.model import api_server_files, certificate_texts, configs, etcd_tuning, kubelet
+from simulator.model import api_server_files, certificate_texts, configs, data_markers, etcd_tuning, kubelet
 from simulator.model.content_ops import pull_images, read_parts, unpack
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS, api_server_version, version_in
 from simulator.model.etcd import EtcdRefused, Member
@@ -222,6 +222,7 @@ async def init(run: Execution, op: KubeadmInit) -> None:
     await run.spend(0.3)
     copy_manifests(machine)
     write_kubelet_config(machine, kube, op)
+    data_markers.mark(machine, run.now)
     successes = run.model.ledger.init_successes
     if op.snapshot:
         machine.store.pop(op.snapshot)
@@ -232,6 +233,7 @@ async def init(run: Execution, op: KubeadmInit) -> None:
 
 
 def _check_init(run: Execution, op: KubeadmInit) -> None:
+    data_markers.unmark(run.machine)
     if op.snapshot in run.machine.store:  # the script replaces etcd's data before kubeadm looks
         run.machine.files.remove(ETCD_DATA)
     check_tools(run)
@@ -261,6 +263,7 @@ async def join(run: Execution, op: KubeadmJoin) -> None:
             machine.managed[file.path] = hashlib.sha256(file.content).hexdigest()
     await run.spend(0.1)
     check_tools(run)
+    data_markers.unmark(machine)
     _check_join(run, control_plane=config.control_plane)
     kube = await _discover(run, config)
     if config.control_plane:
@@ -272,6 +275,7 @@ async def join(run: Execution, op: KubeadmJoin) -> None:
         machine.files.write(f"{PKI}/ca.crt", kube.ca.encode())
         await register(run, config, kube)
     write_kubelet_config(machine, kube, op)
+    data_markers.mark(machine, run.now)
 
 
 def _check_join(run: Execution, *, control_plane: bool) -> None:
@@ -497,6 +501,8 @@ async def undo_join(run: Execution, op: UndoJoin) -> None:
     has_etcd = files.exists(f"{MANIFESTS}/etcd.yaml") or "etcd.yaml" in machine.manifest_copies
     found = {path: files.entries[path] for top in (KUBERNETES, KUBELET, "/var/lib/etcd") for path in files.below(top)}
     moved = [path for path in found if _KUBEADMS_FILE.fullmatch(path) or (has_etcd and path.startswith("/var/lib/etcd/"))]
+    found |= {path: entry for path, entry in files.entries.items() if path.endswith(data_markers.MARKER)}
+    moved = [path for path in moved if not path.endswith(data_markers.MARKER)]
     for path in () if op.discard else moved:
         files.write(f"{BEFORE_REJOIN}/{run.now}{path}", found[path].content, 0o600)
     delete_cluster_data(run)
@@ -532,7 +538,9 @@ def delete_cluster_data(run: Execution) -> None:
     planes.pod_network.restart_agent(machine)
     had_quorum = kube is not None and kube.etcd.quorum()
     run.model.pods.kill(machine)
+    machine.units.cure("join", run.now)
     machine.units.stop("kubelet", run.now)
+    data_markers.unmark(machine)
     machine.files.remove(KUBERNETES)
     machine.files.remove("/var/lib/etcd")
     for directory in (KUBELET, KUBEADM_PATCHES, kubelet.FORMER, RESTARTING, ON_TRIAL):

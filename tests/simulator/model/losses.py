@@ -11,6 +11,7 @@ from typing import Any
 
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.ops import TakeSnapshot
+from simulator.model.data_markers import MARKER
 from simulator.model.execution import Execution
 from simulator.model.machine import BEFORE_REJOIN, ETCD_DATA, Machine
 
@@ -40,7 +41,9 @@ def _valuable_files(machine: Machine) -> dict[str, bytes]:
     """Return them by path. The data of a member whose init or join has not succeeded are not among them."""
     attempts = (machine.journal.get(step) for step in (INIT_JOB, JOIN_JOB))
     is_unfinished = any(attempt is not None and attempt.state != "done" for attempt in attempts)
-    paths = {f"/var/lib/etcd/{name}" for name in machine.files.names("/var/lib/etcd")} - ({ETCD_DATA} if is_unfinished else set())
+    paths = {f"/var/lib/etcd/{name}" for name in machine.files.names("/var/lib/etcd") - {MARKER}} - (
+        {ETCD_DATA} if is_unfinished else set()
+    )
     paths.update(machine.others_files, machine.files.below(BEFORE_REJOIN))
     return {path: content for path in paths if (content := machine.files.read(path)) is not None}
 

@@ -6,13 +6,13 @@ import hashlib
 import re
 from collections.abc import Iterator
 
-from sealcluster.core.facts import EtcdFacts, HostFacts, ManagedFile
+from sealcluster.core.facts import DataFacts, EtcdFacts, HostFacts, ManagedFile
 from sealcluster.core.needs import USUAL, Needs
 from sealcluster.core.network_facts import NetworkProbe, NetworkQuery
 from sealcluster.core.paths import API_SERVER_FILES, DNS_PATCH, PROTECTION_MARK, SEALOS_REGISTRY_USERS
 from sealcluster.core.ports import FactsQuery
 from sealcluster.core.reach import Reply
-from simulator.model import certificate_texts, data_disks, etc_hosts, host_tests, image_content, kubelet
+from simulator.model import certificate_texts, data_disks, data_markers, etc_hosts, host_tests, image_content, kubelet
 from simulator.model.control_plane import etcd_version
 from simulator.model.expiry import rotate_kubelet_certificate
 from simulator.model.file_ops import certificate_path
@@ -147,7 +147,8 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         pod_failure=refusals.get("pod", ""),
         pod_network_failure=refusals.get("network") or refusals.get("pod", ""),
         unwritable=tuple(path for path in DATA_DIRECTORIES if path in hardware.read_only),
-        mounts=data_disks.observe(machine, query.registry),
+        data=data_markers.observe(machine, query.volumes) if query.registry else DataFacts(),
+        mounts=data_disks.observe(machine, query),
         lacks_curl=machine.lacks_curl,
         registry_empty=bool(query.registry) and _lacks_images(machine, query.registry),
         pod_crashes=_pod_crashes(model, machine, query),

@@ -1,7 +1,9 @@
 """`--acknowledge-data`."""
 
 import json
+import re
 
+from simulator.model import data_disks, data_markers
 from simulator.model.objects import ObjectApi
 from simulator.model.volumes import add_local_volume
 
@@ -29,3 +31,18 @@ def test_the_option_lets_only_its_host_leave_and_works_for_a_later_host_of_that_
     assert cli.run(nodes="10.0.0.12").code == 0
     assert cli("apply", "-f", str(file), "--acknowledge-data", "default-w1").code == 0
     assert machines["b"].owner is None
+
+
+def test_the_printed_command_gives_a_lost_disk_up_and_leaves_the_new_one_guarded(cli):
+    worker = cli.machines("a", "b")["b"]
+    cli.run(nodes="10.0.0.12")
+
+    async def replace_disk():
+        data_disks.replace(cli.environment.model, worker, data_disks.RUNTIME)
+
+    cli.environment.run(replace_disk())
+    held = cli("retry", "--acknowledge-data", "disk/default-w1")
+    assert held.code and "give disk/HOST@DIGEST" in held.err
+    followed = cli(*re.search(r"sealcluster (retry default --acknowledge-data disk/default-w1@\w+)", held.err)[1].split())
+    assert followed.code == 0, followed.err
+    assert "containerd" in data_markers.observe(worker).present

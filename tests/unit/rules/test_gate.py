@@ -6,11 +6,13 @@ import pytest
 
 from sealcluster.core.activities import Activity
 from sealcluster.core.data_identity import DataLoss
+from sealcluster.core.facts import DataFacts
 from sealcluster.core.permits import CLUSTER_WORK, HOST_WORK, UPKEEP, Input, Permit
 from sealcluster.core.plan import Action, ActionType, Hold, PhasePlan, Problem, Stops
 from sealcluster.core.state import Cause, EncryptionRecord, Outage, RestoreRecord, RotationRecord, Step, Treatment
 from sealcluster.rules import waits
 from sealcluster.rules.gate import Gate
+from unit.core.situations import cluster, facts
 from unit.core.views import running_view
 
 WORK = Action("phase", ActionType("work", "work", Stops.NOTHING), "m2")
@@ -44,6 +46,7 @@ BUSY = {
     Activity.UPDATE: lambda: with_host(entry={"drained": "a boot ID"}),
     Activity.REPAIR: lambda: with_host(treatment=Treatment(running="reboot")),
     Activity.PREPARATION: lambda: with_host(entry={"preparing": True}, facts=None),
+    Activity.MISSING_DATA: lambda: cluster(facts("m2", data=DataFacts("token", missing={"/var/lib/etcd": "etcd"}))),
 }
 
 

@@ -212,7 +212,7 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.HOST_NEEDS_REPAIR: for_host(
         C.WORKERS_READY,
         TERMINAL,
-        "A host answers over SSH but cannot start pods, and no repair is left that SealCluster may try. The message says why.",
+        "A host answers over SSH but lacks its data or cannot start pods, and no repair is left that SealCluster may try. The message says why.",
         "Fix what the message names first, or replace the host. It is tested again within a minute.",
     ),
     Reason.NODE_PRESSURE: for_cluster(

@@ -233,6 +233,23 @@ class StartUnits(Op):
     units: Words
 
 
+@operation(script="op_mark_data", repeatable=True, secrets={}, unit="", destroys=None)
+class MarkData(Op):
+    """Give each data directory that is in use a new marker, unless data are missing or the host has booted anew."""
+
+    boot_id: str
+    volumes: tuple[str, ...] = ()
+    """More directories of local volumes."""
+
+
+@operation(script="op_forget_data", repeatable=True, secrets={}, unit="", destroys=None)
+class ForgetData(Op):
+    """Take these directories out of the host's record, and let the units of recipe 5 start with the present mounts."""
+
+    boot_id: str
+    directories: tuple[str, ...]
+
+
 @operation(script="op_restore_image_files", repeatable=True, secrets={}, unit="", destroys=None)
 class RestoreImageFiles(Op):
     """Install missing files of a built-in image again. If all CNI plugins are gone, also restart the pods that install their own."""

@@ -91,6 +91,8 @@ class FactsQuery:
     """The directory of the cluster's root file system, for `HostFacts.content`."""
     registry: str = ""
     """The directory of the cluster registry's content, for `HostFacts.registry_empty`."""
+    volumes: tuple[str, ...] = ()
+    """More directories of local volumes, for `HostFacts.data`."""
     static_pods: tuple[tuple[str, int], ...] = ()
     """Name and port of the static pods to test. Manifest and container are examined only where nothing listens."""
     proxies: tuple[tuple[str, int], ...] = ()

@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from sealcluster.api import duration
 from sealcluster.core.facts import Backup, Snapshot
 from sealcluster.core.host_view import HostView
-from sealcluster.core.permits import UPKEEP
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.etcd.snapshots import (
+    IN_SERVICE,
     KEYS_JOB,
     has_failed_snapshot,
     has_former_snapshots,
@@ -88,10 +88,10 @@ def _source_host(view: ClusterView) -> HostView | None:
         for host in with_snapshots:
             if host.done(KEYS_JOB, keys):
                 return host
-        if any(_takes_snapshots(view, host) and UPKEEP.allows(host) for host in hosts):
+        if any(_takes_snapshots(view, host) and IN_SERVICE.allows(host) for host in hosts):
             return None
     for host in with_snapshots:
-        if _takes_snapshots(view, host) and UPKEEP.allows(host):
+        if _takes_snapshots(view, host) and IN_SERVICE.allows(host):
             return None if reason_for_snapshot(view, host) else host
     return max(with_snapshots, key=lambda host: _snapshots(host)[0].revision, default=None)
 

@@ -3,7 +3,6 @@
 import re
 
 from sealcluster.core.host_view import HostView
-from sealcluster.core.mounts import missing_mounts
 from sealcluster.core.quorum import split_off
 from sealcluster.core.view import ClusterView
 
@@ -31,7 +30,7 @@ def damage_of(view: ClusterView, host: HostView) -> str:
     facts = host.facts
     if facts is None or not host.was_control_plane or view.restoring or facts.unwritable:
         return ""
-    if missing_mounts(host):  # its data may be intact on that disk
+    if host.missing_data:  # its data may be intact on a missing disk
         return ""
     if facts.etcd is None:
         crash = facts.pod_crashes.get("etcd", "")

@@ -3,9 +3,8 @@
 from sealcluster.api import RESTORE_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.data_identity import DataLoss
+from sealcluster.core.data_markers import describe_missing
 from sealcluster.core.host_view import HostView
-from sealcluster.core.mounts import missing_mounts
-from sealcluster.core.paths import IGNORED_MOUNTS
 from sealcluster.core.plan import Problem
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.requests import unused_value
@@ -15,6 +14,7 @@ from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.etcd.data_identity import recorded_data
 from sealcluster.rules.etcd.restore import OWN_DATA, members
 from sealcluster.rules.etcd.restore_checks import remedy_for_damage
+from sealcluster.rules.missing_data import remedy_for_missing_data
 from sealcluster.rules.names import ETCD_RESTORE
 from sealcluster.rules.treatment import may_interrupt
 
@@ -29,12 +29,11 @@ def data_loss_problems(view: ClusterView) -> tuple[Problem, ...]:
 def _problem(view: ClusterView, host: HostView, loss: DataLoss) -> Problem:
     """Return the problem of one such host. Its remedy begins with the way that loses nothing."""
     text = f"etcd has lost its data on {host.name}: {loss.value}"
+    if host.missing_data:
+        remedy = remedy_for_missing_data(view, host)
+        return Problem(Reason.ETCD_CORRUPT, f"{text}; {describe_missing(host)}", host.name, ETCD_RESTORE, remedy, cluster=True)
     mount = f"if etcd's disk is not mounted on {host.name}, mount it and reboot the host, which loses nothing"
     otherwise = "if the data are gone for good,"
-    if missing := " and ".join(missing_mounts(host)):
-        text += f"; no disk is mounted at {missing}"
-        mount = "mount it, make sure that /etc/fstab does so at boot, and reboot the host, which loses nothing"
-        otherwise += f" list {missing} in {IGNORED_MOUNTS} on the host, and"
     second = _remedy_without_disk(view, host, loss)
     if loss is DataLoss.BEHIND_SNAPSHOT and _may_have_its_disk_again(view, host):
         otherwise += " restore one of `sealcluster snapshots`; if the right disk is back already,"
@@ -48,8 +47,7 @@ def _problem(view: ClusterView, host: HostView, loss: DataLoss) -> Problem:
 def _may_be_replaced(view: ClusterView, host: HostView) -> bool:
     """Return True if the member's replacement is allowed. Its phase then tells if a person is needed after all."""
     others_serve = view.cluster.reachable and etcd_state(view).redundant
-    is_left_alone = host.set_aside or bool(missing_mounts(host))
-    return others_serve and may_interrupt(view, host) and not is_left_alone
+    return others_serve and may_interrupt(view, host) and not host.set_aside
 
 
 def _remedy_without_disk(view: ClusterView, host: HostView, loss: DataLoss) -> str:
@@ -75,7 +73,7 @@ def _may_have_its_disk_again(view: ClusterView, host: HostView) -> bool:
     """Return True if only a person can tell whether old data have caught up, or the right ones are back."""
     record = recorded_data(view.state)
     setback = record.setbacks.get(host.name)
-    if setback is None or missing_mounts(host) or view.cluster.reachable:
+    if setback is None or view.cluster.reachable:
         return False
     return setback.caught_up and setback.uid == record.uid
 

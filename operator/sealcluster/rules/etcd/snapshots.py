@@ -16,7 +16,9 @@ from sealcluster.core.view import ClusterView
 from sealcluster.rules.generations import keys_digest
 from sealcluster.rules.names import ETCD_SNAPSHOTS, NEW_MEMBER_JOB
 
-SNAPSHOTS = UPKEEP.also_during(Activity.DATA_LOSS, Activity.MAINTENANCE, Activity.REMOVAL).without(*RECORDS)
+IN_SERVICE = UPKEEP.also_during(Activity.MISSING_DATA)
+"""The hosts whose snapshots count. A healthy member has the cluster's data, whatever else its host lacks."""
+SNAPSHOTS = UPKEEP.also_during(Activity.DATA_LOSS, Activity.MAINTENANCE, Activity.REMOVAL, Activity.MISSING_DATA).without(*RECORDS)
 """A snapshot is most useful when something else is wrong."""
 TAKE = ActionType("take", "take a snapshot of etcd", Stops.NOTHING, permit=SNAPSHOTS)
 TAKE_FIRST = ActionType("take-first", "take the first snapshot of etcd", Stops.NOTHING)
@@ -122,7 +124,7 @@ def ready_waits_for(view: ClusterView, host: HostView) -> bool:
     """
     if host.facts is None or not _lacks_first_snapshot(view, host):
         return False
-    can_take_one = has_healthy_member(host) and view.hold is None and UPKEEP.allows(host)
+    can_take_one = has_healthy_member(host) and view.hold is None and IN_SERVICE.allows(host)
     if not can_take_one:
         return False
     if action_key(ETCD_SNAPSHOTS, host.name, TAKE_FIRST) in view.failures or has_failed_snapshot(view, host):
@@ -235,7 +237,7 @@ def keys_awaiting_snapshot(view: ClusterView, host: HostView) -> str | None:
     if keys is None:
         return None
     staying = [other for other in view.joined_control_plane if not other.leaving]
-    candidates = [other for other in staying if has_healthy_member(other) and UPKEEP.allows(other)]
+    candidates = [other for other in staying if has_healthy_member(other) and IN_SERVICE.allows(other)]
     if not candidates:
         return None
     chosen = min(candidates, key=lambda other: has_failed_snapshot(view, other))

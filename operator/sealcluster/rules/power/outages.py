@@ -38,7 +38,7 @@ from sealcluster.rules.power.requests import (
 from sealcluster.rules.requests import requested
 
 POWER_CONTROL = permits.UPKEEP.also_during(
-    *permits.WITHOUT_ETCD, Activity.DELETION, Activity.REMOVAL, *permits.OUT_OF_SERVICE, Activity.PREPARATION
+    *permits.WITHOUT_ETCD, Activity.DELETION, Activity.REMOVAL, *permits.OUT_OF_SERVICE, Activity.PREPARATION, Activity.MISSING_DATA
 )
 """Restores and deletions need every host."""
 POWERING_ON = POWER_CONTROL.without(*permits.RECORDS)

@@ -7,7 +7,7 @@ from sealcluster.status.report import Report
 from simulator import add_ons, etcd_damage, lost_data
 from simulator.day_two.administrator import Administrator
 from simulator.day_two.lasting import Fault, has_reason, names_host, network_names
-from simulator.model import containerd, data_disks, lost_nodes
+from simulator.model import containerd, lost_nodes
 from simulator.model.machine import Machine
 from simulator.model.sickness import INCURABLE, OF_PODS, SICKNESSES
 
@@ -258,34 +258,6 @@ async def edit_unread(admin: Administrator) -> None:
             lambda: units.cure("person", admin.model.now(), ["kubelet"]),
             lasts=lambda: fails() or "kubelet" in units.latent,
             prevents_ready=lambda: fails() and admin.is_in_service(name),
-        )
-    )
-
-
-async def lose_disk(admin: Administrator) -> None:
-    """Give containerd a disk on one host, and boot that host without it once the mount is on record."""
-    name, point = admin.any_host(), data_disks.RUNTIME
-    machine = admin.model.machine(name)
-    if point in machine.mounts:
-        return
-    machine.mounts[point] = None
-
-    def is_recorded() -> bool:
-        entry = admin.sim.management.history[-1].inventory.get(name)
-        return entry is not None and point in entry.mounts
-
-    await admin.wait(120, until=lambda _report: is_recorded())
-    if not is_recorded() or not machine.units.answers("containerd"):
-        return
-    data_disks.boot_without(admin.model, machine, point, units_wait=admin.rng.random() < 0.5)
-    admin.faults.append(
-        Fault(
-            f"{name} lacks a disk",
-            names_host(name),
-            lambda: data_disks.mount_and_reboot(admin.model, machine, point),
-            lasts=lambda: machine.mounts.get(point) is not None and name not in admin.lost,
-            prevents_ready=lambda: admin.is_in_service(name),
-            delay=300.0,  # a repair would have begun by then
         )
     )
 

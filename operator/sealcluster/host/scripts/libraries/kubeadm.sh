@@ -1,5 +1,5 @@
 # Functions for the scripts that run kubeadm or undo its work.
-# Uses: kubelet removal static_pods
+# Uses: kubelet marking removal static_pods
 
 # PATH leads to the cluster's own kubeadm, installed by the image's init script.
 # Writes root's kubeconfig, unless somebody else's is there. The digest of ours is on record, because `kubeadm reset` deletes admin.conf.
@@ -48,6 +48,11 @@ harden() {
 	own_etcd_data || printf 'the owner of the data directory of etcd stays unchanged\n' >&2
 }
 
+# The host has joined by now, so a failure is only logged. Its next observation shows that the markers are due.
+mark_first_data() {
+	mark_data '' || printf 'the data directories are not marked yet\n' >&2
+}
+
 # etcd runs as root in its container and can write to a directory of any owner. With kubeadm's feature gate RootlessControlPlane, it runs as the
 # directory's owner: that one stays. The directory and the user are on record, so that a cleaned host is as it was.
 own_etcd_data() {
@@ -75,6 +80,7 @@ reset_kubeadm() {
 	unmount_below "$R/var/lib/kubelet"
 	points=$(mounts_below "$R/var/lib/kubelet" | tr '\n' ' ')
 	[ -z "$points" ] || fail "resetting: volumes cannot be unmounted: $points"
+	unmark_data || fail "resetting: removing $data_record failed"
 	save_foreign_files
 	if command -v kubeadm >/dev/null 2>&1; then
 		# Without a member of its own, kubeadm would empty /var/lib/etcd all the same.

@@ -1,32 +1,18 @@
-# Describes the host's data directories and the mounts at or above them. It starts two processes.
+# Describes the mounts at or above the host's data directories. It starts two processes.
+# Uses: data_markers
+
+# add_directory <kind> <directory>
+add_directory() {
+	[ "$1" = volumes ] || directories=$directories$newline$R$2
+}
 
 # describe_mounts <directory of the registry's content>
 describe_mounts() {
-	runtime_data=/var/lib/containerd
-	[ ! -r "$R/etc/containerd/config.toml" ] || while read -r line; do
-		case $line in
-		root*=*[\"\']/*) line=${line#*[\"\']} && runtime_data=${line%%[\"\']*} ;;
-		'['*) break ;;
-		esac
-	done <"$R/etc/containerd/config.toml"
-	set -- "$R$1" "$S/snapshots" "$R/var/lib/kubelet" "$R$runtime_data"
-	# A restore, a rejoin or a person may have set the manifest aside.
-	for manifest in "$R/etc/kubernetes/manifests/etcd.yaml" "$S/restore/etcd.yaml" "$S/manifests/healthy/etcd.yaml" "$S/manifests/etcd.yaml" \
-		"$S"/before-rejoin.*/etc/kubernetes/manifests/etcd.yaml; do
-		[ -s "$manifest" ] || continue
-		previous=''
-		while read -r line; do
-			case "$previous|$line" in
-			*'|- --data-dir=/'* | *'|- --wal-dir=/'*) set -- "$@" "$R${line#*=}" ;;
-			*'|path: /etc/'*) ;;
-			*'hostPath:|path: /'*) set -- "$@" "$R${line#path: }" ;;
-			esac
-			previous=$line
-		done <"$manifest"
-		break
-	done
+	directories=$R$1$newline$S/snapshots
+	each_data_directory add_directory ''
 	# Without the targets of links, a disk would seem to be no longer needed. So the observation fails then.
-	directories=$(printf '%s\n' "$@" && exec readlink -m "$@") || exit 1
+	# shellcheck disable=SC2086 # the directories are lines
+	directories=$(set -f && IFS=$newline && printf '%s\n' "$directories" && exec readlink -m $directories) || exit 1
 	section data-directories
 	directories=$directories prefix=$R awk -v mark="$N" '
 		BEGIN {

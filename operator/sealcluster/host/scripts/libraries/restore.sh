@@ -1,5 +1,5 @@
 # Functions for restoring etcd. While it lasts, the control plane's static pods are kept aside, so that no API server sees half of it.
-# Uses: snapshot etcd_data
+# Uses: snapshot etcd_data marking
 aside=$S/restore
 pods='etcd kube-apiserver kube-controller-manager kube-scheduler'
 # A line for each restore that has replaced this host's data with a snapshot: its digest, and the revision at which etcd began.
@@ -63,6 +63,9 @@ prepare_data() {
 # new data may be there.
 set_data_aside() {
 	[ ! -e "$aside/emptied" ] || return 0
+	# The directory of the write-ahead log goes as a whole, with its marker.
+	log_directory=${wal#"$R"}
+	[ -z "$wal" ] || forget_data "${log_directory%/}" || return 1
 	for old in "$data/member" "$wal"; do
 		[ -n "$old" ] && [ -e "$old" ] || continue
 		kept=$old.${1:-before-restore}

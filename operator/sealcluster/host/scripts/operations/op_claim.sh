@@ -1,5 +1,5 @@
 # Makes the host a member of a cluster: records how it was, writes the owner file, reserves ports and sets the hostname.
-# Uses: ports fingerprint removal kubeadm
+# Uses: ports fingerprint removal kubeadm marking
 # Inputs: cluster name hostname ports adopted ipv6
 
 # An interface that forwards ignores router advertisements, and loses their routes, unless accept_ra is 2. So that comes first.
@@ -33,6 +33,7 @@ if ! [ -e "$S/owner" ]; then
 		[ "$other" = "$d" ] || rm -rf "$other"
 	done
 	rm -f "$S/managed" "$S/settings" "$S/created"
+	unmark_data || fail "claiming the host: removing $data_record failed"
 	grep -F " $step $digest $attempt " "$S/journal" >"$S/journal.tmp" && replace_with_tmp "$S/journal" || fail "claiming the host: writing $S/journal failed"
 fi
 if [ -n "$adopted" ]; then

@@ -1,5 +1,5 @@
 # Runs `kubeadm init`, on an empty etcd or on the content of a snapshot.
-# Uses: kubeadm rebuild images api_server_files
+# Uses: kubeadm marking rebuild images api_server_files
 # Inputs: directory hardened snapshot member peer patches etcd_image in/config in/files in/patch-defaults in/patch-host
 keep=$R$directory/etc
 mkdir -p "$keep" && chmod 700 "$keep" || fail "initializing: making $keep failed"
@@ -13,6 +13,7 @@ cp in/config "$keep/kubeadm-init.yaml" && chmod 600 "$keep/kubeadm-init.yaml" ||
 # Otherwise it finds the pods up to 20 seconds later.
 manifests=$R/etc/kubernetes/manifests
 mkdir -p "$manifests" && chmod 700 "$manifests" || fail "initializing: making $manifests failed"
+unmark_data || fail "initializing: removing $data_record failed"
 rmdir "$R/var/lib/etcd/lost+found" 2>/dev/null # kubeadm refuses a new disk for it
 ignored=SystemVerification
 [ -z "$snapshot" ] || rebuild_etcd
@@ -30,3 +31,4 @@ store_api_files in/config
 keep_manifests || fail "initializing: copying the static pod manifests failed"
 admin_kubeconfig || fail "initializing: writing /root/.kube/config failed"
 [ -z "$hardened" ] || harden
+mark_first_data

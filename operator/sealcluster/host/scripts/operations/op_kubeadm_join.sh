@@ -1,5 +1,5 @@
 # Runs `kubeadm join` on a worker or a control-plane host.
-# Uses: kubeadm managed hosts images api_server_files first_pods
+# Uses: kubeadm marking managed hosts images api_server_files first_pods
 # Inputs: role server hardened own_address api_name api_port network_images cni_config_last patches etcd_image in/config in/discovery in/files in/remove in/patch-defaults in/patch-host
 
 # Moves the certificate and the key from kubelet.conf to where kubelet renews them. With them, kubelet registers its Node as soon as an API server
@@ -67,6 +67,7 @@ put_kubelet_patches
 combine_patches
 # kubeadm's preflight pulls only the etcd that it knows.
 [ -z "$etcd_image" ] || pull_missing "$etcd_image" || fail "joining: pulling $etcd_image failed"
+unmark_data || fail "joining: removing $data_record failed"
 ignored=SystemVerification skip=''
 if [ "$role" = worker ]; then
 	record_managed
@@ -93,3 +94,4 @@ if [ "$role" = control-plane ]; then
 	admin_kubeconfig || fail "joining: writing /root/.kube/config failed"
 fi
 [ -z "$hardened" ] || harden
+mark_first_data

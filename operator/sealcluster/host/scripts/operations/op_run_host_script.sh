@@ -1,5 +1,5 @@
 # Runs a script of the user. With a `rootfs`, containerd then gets the configuration that the script has left, unless that is unfit.
-# Uses: blame containerd_config removal shutdown
+# Uses: blame containerd_config data_markers marking removal shutdown
 # Inputs: machine_id rootfs others_follow defect proxy_names in/command in/script in/env
 
 # identify <directory>: prints what changes when something is mounted on it.
@@ -14,11 +14,14 @@ uncover() {
 	umount -l "$1"
 }
 
-# Prints the data directories in which the cluster's data can be seen.
+# Prints the data directories in which the cluster's data can be seen. Markers tell that; a host without them is judged by its files.
 visible_data() {
-	for path in /var/lib/etcd/member /var/lib/kubelet/config.yaml /var/lib/containerd/io.containerd.metadata.v1.bolt; do
-		[ ! -e "$R$path" ] || printf '%s\n' "${path%/*}"
-	done
+	for path in "$R/var/lib/etcd/member" "$R/var/lib/kubelet/config.yaml" "$R/var/lib/containerd/io.containerd.metadata.v1.bolt" \
+		"$R"/opt/local-path-provisioner/pvc-*; do
+		[ ! -e "$path" ] || { path=${path#"$R"} && printf 'there - - %s\n' "${path%/*}"; }
+	done | { cat && check_data; } | awk '
+		{ state = $1; sub(/^[^ ]* [^ ]* [^ ]* /, ""); if (state != "ignored") found[$0] = state }
+		END { for (path in found) if (found[path] == "there") print path }' | sort
 }
 
 # Records the data and the mounts before the script. A run that timed out was never checked, so its record counts until the next boot.
@@ -41,18 +44,28 @@ has_new_mount() {
 	[ -n "$mount" ] && ! grep -q -x -F -e "$mount" "$before/mounts"
 }
 
-# uncover_data <directory>...: takes back the mounts that hide the data in them. Running processes keep the former directory, so
+# uncover_data: takes back the mounts that hide the data in the directories that it reads. Running processes keep the former directory, so
 # the host would look healthy until its next boot, and the rollout would do the same to all others.
 uncover_data() {
-	for directory; do
+	while read -r directory; do
 		# After a reboot, containerd can do without its data.
 		if [ "$directory" = /var/lib/containerd ] && [ -e "$R/run/sealcluster-reboot" ]; then continue; fi
-		has_new_mount "$directory" && is_hidden "$directory" || continue
-		covered="$covered $directory"
-		while has_new_mount "$directory" && is_hidden "$directory"; do
-			umount -l "$R$directory" || fail "error: the script's mount at $directory hides data that are in use; unmount it"
+		above=$directory
+		while [ -n "$above" ] && is_hidden "$directory"; do
+			if has_new_mount "$above"; then
+				covered="${covered%" $above"} $above"
+				umount -l "$R$above" || fail "error: the script's mount at $above hides data that are in use; unmount it"
+			else
+				above=${above%/*}
+			fi
 		done
 	done
+}
+
+# Succeeds if containerd has another disk after the reboot for which the script has asked.
+gives_containerd_a_disk() {
+	[ -e "$R/run/sealcluster-reboot" ] || return 1
+	[ "$(identify "$R/var/lib/containerd")" != "$runtime" ] || is_mounted_at_next_boot /var/lib/containerd
 }
 
 # top_mount <directory>: prints the kernel's line for the last mount on it.
@@ -124,7 +137,7 @@ if [ -n "$rootfs" ]; then
 	data=$(cat "$before/data")
 	[ -z "$others_follow" ] || former_complaint=$(containerd_complaint "$rootfs")
 fi
-var=$(identify "$R/var") var_lib=$(identify "$R/var/lib") ours=$(identify "$S") covered=''
+var=$(identify "$R/var") var_lib=$(identify "$R/var/lib") ours=$(identify "$S") runtime=$(identify "$R/var/lib/containerd") covered=''
 former_schedule=$(shutdown_schedule)
 touch may-reboot # the wrapper reads both marks
 (export_host_proxy && in_env "$d/in/command" "$R/root")
@@ -145,8 +158,7 @@ if shutdown_under_way; then
 else
 	rm -f "$unfinished"
 fi
-# shellcheck disable=SC2086 # the directories are words
-uncover_data $data
+[ -z "$rootfs" ] || uncover_data <"$before/data"
 [ -z "$rootfs" ] || rm -rf "$before"
 if [ -n "$covered" ]; then
 	rc=1
@@ -155,6 +167,7 @@ fi
 # A disk that the script has mounted may have somebody's files, which a removal must spare like those at the claim.
 unit_exists containerd.service || record_foreign_runtime_data || fail "writing $S/foreign failed: $(disk_usage "$S")"
 [ "$rc" = 0 ] || exit "$rc"
+! gives_containerd_a_disk || forget_data /var/lib/containerd || fail "writing $data_record failed: $(disk_usage "$R/etc")"
 # The journal is about to say that the script has run, so the settings that it wrote must survive a power cut.
 sync -f "$R/etc" || fail "flushing /etc to disk failed"
 
@@ -172,5 +185,7 @@ if [ -n "$complaint" ]; then
 	exit 0
 fi
 [ ! -e "$R/run/sealcluster-reboot" ] || exit 0
+# A containerd that waits for its data reads the configuration when they are back.
+! check_data | grep -q '^missing [^ ]* containerd ' || exit 0
 systemctl daemon-reload && systemctl restart containerd.service ||
 	fail "error: containerd does not start after the script: $(journalctl -u containerd.service -n 8 --no-pager -o cat)"

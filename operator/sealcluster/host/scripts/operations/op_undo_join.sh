@@ -1,6 +1,6 @@
 # Makes the host ready for another `kubeadm join`. Unlike `kubeadm reset`, it empties no directory that may have other people's files: it moves
 # only what would be in the join's way. Snapshots, images, the registry and the directories of pods stay. An interrupted run is continued.
-# Uses: kubeadm network restore
+# Uses: data_markers kubeadm network restore
 # Inputs: subnets vip_routes discard
 doing='undoing the join'
 kept=$S/before-rejoin.new
@@ -50,7 +50,10 @@ for name in pki config.yaml instance-config.yaml kubeadm-flags.env; do set_aside
 for directory in "$data" "$wal"; do
 	[ -n "$directory" ] || continue
 	rmdir "$directory/lost+found" 2>/dev/null
-	set_aside "$directory"/* "$directory"/.[!.]*
+	for file in "$directory"/* "$directory"/.[!.]*; do
+		# The marker stays until the join, which must not begin without this disk.
+		[ "${file##*/}" = "$data_marker" ] && [ -e "$data_record" ] || set_aside "$file"
+	done
 done
 disown_etcd_data
 for pod in $pods; do set_aside "$R/etc/kubernetes/manifests/$pod.yaml"; done

@@ -1,8 +1,8 @@
 # Gathers facts about the host; changes only the records of its tests. FILES are relative to /, and each WANT_ is 1 or empty.
 # Uses: base etcd shutdown firewall_state network_probe
 # Inputs: R N UNITS FILES DIRECTORIES PROBE NETWORK PORTS TOOLS MODULES WRITABLE WANT_ADDRESS WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
-# Uses: health mounts node_files
-# Inputs: STATIC_PODS PROXIES REGISTRY WANT_POD POD_WAIT
+# Uses: health data_markers mounts node_files
+# Inputs: STATIC_PODS PROXIES REGISTRY VOLUMES WANT_POD POD_WAIT
 # Uses: image_content containerd_config
 # Inputs: IMAGE_ROOT IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
 # Uses: next_boot forbidden_modules
@@ -203,7 +203,11 @@ if [ -n "$is_node" ]; then
 	test_each test_static_pod "$STATIC_PODS"
 fi 2>/dev/null
 [ -z "$REGISTRY" ] || has_images "$R$REGISTRY/docker/registry/v2" || section registry-empty
-[ -z "$REGISTRY" ] || describe_mounts "$REGISTRY"
+if [ -n "$REGISTRY" ]; then
+	describe_data "$VOLUMES" 2>/dev/null
+	# Mounts guard a host of 0.3.0 until it has markers. They also tell whether etcd has a disk of its own.
+	if [ -n "$WANT_ETCD" ] || [ ! -e "$data_record" ]; then describe_mounts "$REGISTRY"; fi
+fi
 
 if [ -n "$IMAGE_SETTINGS" ] && [ -n "$is_node" ]; then
 	describe_content "$IMAGE_SOURCES" "$IMAGE_TEXTS" "$IMAGE_SETTINGS" "$IMAGE_NAMES" "$IMAGE_MODULES" 2>/dev/null

@@ -88,7 +88,7 @@ restore_swap() {
   rm -f "$STATE/swap"
 }
 
-# list_mount_records PART UNIT...: lists the records of wait-for-mounts.sh, so that they are removed with the part.
+# list_mount_records PART UNIT...: lists the records of recipe 5's wait-for-mounts.sh, so that they go with the part.
 # A record that is not listed yet is that of an earlier cluster.
 list_mount_records() {
   local part=$1 records=/etc/kubernetes-mounts unit

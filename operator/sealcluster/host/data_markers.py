@@ -1,16 +1,16 @@
-"""Parses what `describe_mounts` of mounts.sh prints."""
+"""Parses what `describe_data` of data_markers.sh and `describe_mounts` of mounts.sh print."""
 
 import posixpath
 import re
 from collections.abc import Callable
 from typing import NamedTuple
 
-from sealcluster.core.facts import MountFacts
+from sealcluster.core.facts import DataFacts, MountFacts
 from sealcluster.core.objects import printable
 
 MAX_LINES = 32
 MAX_PATH = 200
-"""Mounts end up in the state record, which a host must not inflate."""
+"""Paths end up in the status and the state record, which a host must not inflate."""
 
 
 class _Mount(NamedTuple):
@@ -21,6 +21,30 @@ class _Mount(NamedTuple):
     device: str
     source: str
     point: str
+
+
+class _Checked(NamedTuple):
+    """A line of the host's record, after the result of its check."""
+
+    state: str
+    token: str
+    kind: str
+    directory: str
+
+
+def parse_data(lines: Callable[[str], list[str]]) -> DataFacts:
+    """Return what the markers show. `lines` returns those of a section."""
+    rows = (line.split(" ", 3) for line in lines("data-record")[:MAX_LINES])
+    record = [_Checked(*(printable(word, MAX_PATH) for word in row)) for row in rows if len(row) == len(_Checked._fields)]
+    there = [each for each in record if each.state == "there"]
+    in_use = {printable(line.partition(" ")[2], MAX_PATH) for line in lines("data-in-use")[:MAX_LINES]}
+    return DataFacts(
+        token=record[0].token if record else None,
+        present=frozenset(each.kind for each in there),
+        missing={each.directory: each.kind for each in record if each.state == "missing"},
+        ignored=tuple(each.directory for each in record if each.state == "ignored"),
+        is_outdated=bool(in_use.difference(each.directory for each in there) or lines("data-copied")),
+    )
 
 
 def parse_mounts(lines: Callable[[str], list[str]]) -> MountFacts:
