@@ -37,6 +37,8 @@ def numa(memory):
         (eviction(), eviction("50Mi", "100%"), []),
         ({}, {"topologyManagerPolicy": "single-numa-node"}, ["topologyManagerPolicy"]),
         (numa("1Gi"), numa("1024Mi"), []),
+        (numa("1Gi"), {"reservedMemory": [{"limits": {"memory": "1Gi"}}]}, []),
+        ({"kubeReserved": {"memory": "1e3"}}, {"kubeReserved": {"memory": "1Gi"}}, ["kubeReserved"]),
         ({**STATIC, "kubeReserved": {"cpu": "2"}}, {**STATIC, "kubeReserved": {"cpu": "1"}}, ["the reserved CPUs"]),
     ],
 )

@@ -153,6 +153,7 @@ def test_what_an_installation_corrects_when_it_adopts(situation, patched):
         "it added a map": ({}, {"m": {"a": 2}}, {}, {"m": {"a": 2}}, {"m": None}),
         "somebody has added to that map": ({}, {"m": {"a": 2}}, {}, {"m": {"a": 2, "b": 3}}, {"m": {"a": None}}),
         "that map is wanted with another key": ({}, {"m": {"a": 2}}, {"m": {"b": 3}}, {"m": {"a": 2}}, {"m": {"a": None}}),
+        "the deployed revision has that map too": ({"m": {"a": 1}}, {"m": {"a": 2}}, {}, {"m": {"a": 2}}, {"m": {"a": None}}),
         "its list got defaults": ({}, {"l": [{"a": 2}]}, {}, {"l": [{"a": 2, "b": 3}]}, {"l": None}),
         "its list is longer now": ({}, {"l": [1]}, {}, {"l": [1, 2]}, None),
         "its list has another item now": ({}, {"l": [1, {"a": 1, "b": 1}]}, {}, {"l": [1, {"a": 1, "b": 2}]}, None),
@@ -162,3 +163,9 @@ def test_what_an_installation_corrects_when_it_adopts(situation, patched):
 def test_what_a_failed_revision_has_written_is_taken_back(deployed, failed, wanted, present, patch):
     before = release(revision(DATABASE | deployed), revision(DATABASE | failed, status="failed"))
     assert corrections(before, by_id(DATABASE | wanted), by_id(DATABASE | present)) == ({ObjectId.of(DATABASE): patch} if patch else {})
+
+
+def test_a_password_in_one_of_several_charts_keeps_helm_from_the_whole_repair():
+    other = ("web", "other")
+    releases = {SHOP: release(revision(SECRET)), other: release(revision(APP))}
+    assert repair_from_records(survey(charts={SHOP: chart(NEW_SECRET), other: chart(APP)}, releases=releases)).is_from_records

@@ -33,6 +33,7 @@ from unit.rules.add_ons.surveys import (
     stateful_set,
     survey,
     to_keep,
+    with_metadata,
 )
 
 DROPS_APP = {"had": [APP], "finds": [of_entry(APP)]}
@@ -92,6 +93,7 @@ ON_REQUEST, NEVER, SHARED, ITS_OWN = [WAITS, OWNED, OWNED], [WAITS] * 3, [USED, 
 OF_BLOG = {"wants": [APP], "finds": [of_entry(APP, "blog")], "others": {"blog": Inventory(objects=ids(APP))}, "blog": {}}
 DELETED_CRD = {"wants": [CRD], "inventory": {"shared": ids(CRD)}, "others": {"blog": Inventory(objects=ids(CRD))}, "blog": {}}
 ACCOUNT = manifest("ServiceAccount", "default")
+OF_FLUX = {"kustomize.toolkit.fluxcd.io/name": "apps"}
 WITH_HOOK = {"chart": chart(hooks=[hook(JOB, "pre-install")])}
 
 
@@ -126,6 +128,7 @@ def outcome(found):
         "that owner is gone": (DELETED_CRD | {"blog": None}, ITS_OWN),
         "only its own inventory lists that CRD": (DELETED_CRD | {"others": {"blog": Inventory()}, "had": [CRD]}, ITS_OWN),
         "the account that comes with a namespace": ({"wants": [ACCOUNT], "finds": [ACCOUNT]}, ITS_OWN),
+        "Flux has labelled that account": ({"chart": chart(ACCOUNT), "finds": [with_metadata(ACCOUNT, labels=OF_FLUX)]}, NEVER),
         "that account has a pull Secret": ({"wants": [ACCOUNT], "finds": [ACCOUNT | {"imagePullSecrets": ["hub"]}]}, ON_REQUEST),
         "that account has an annotation": ({"wants": [ACCOUNT], "finds": [annotated(ACCOUNT, "role", "admin")]}, ON_REQUEST),
         "a hook would replace somebody's Job": (WITH_HOOK | {"finds": [JOB]}, ON_REQUEST),

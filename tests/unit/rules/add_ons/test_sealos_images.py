@@ -25,6 +25,8 @@ FILES = {
     "entrypoint.sh": "#!/bin/bash\ncd scripts && bash ./enable.sh\n",
     "scripts/enable.sh": "if ready; then\n  sealos scp -r master ../opt/tool /usr/bin/tool\nfi\n",
     "scripts/disable.sh": 'sealos exec -r master "rm /usr/bin/tool"\n',
+    "setup": "#!/bin/sh\nsealos exec hostname\n",
+    "README.md": "Try sealos exec hostname.",
     "plain.sh": "# formerly: sealos exec hostname\nbash plain.sh --again\ncurl https://sealos.io\n",
 }
 
@@ -34,6 +36,8 @@ FILES = {
     [
         ("bash entrypoint.sh", "scripts/enable.sh calls `sealos scp`"),
         ("/usr/bin/sealos exec 'modprobe nvme_tcp'", "a command calls `sealos exec`"),
+        ("./setup", "setup calls `sealos exec`"),
+        ("cat README.md", None),
         ("bash plain.sh", None),
         ("kubectl apply -f manifests", None),
     ],
