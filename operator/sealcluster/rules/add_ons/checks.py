@@ -109,10 +109,8 @@ def release_for(name: str, kubernetes: str) -> str | None:
 def supports(constraint: str, version: str) -> bool:
     """Return True unless the version violates the constraint.
 
-    If one of them cannot be parsed, the version passes: Helm has the last word on a chart's own constraint.
+    If one of them is empty or cannot be parsed, the version passes: Helm has the last word on a chart's own constraint.
     """
-    if not constraint:
-        return True
     try:
         return satisfies(constraint, version)
     except ValueProblem:

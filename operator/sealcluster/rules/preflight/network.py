@@ -51,7 +51,7 @@ def _check_free_ports(view: ClusterView, host: HostView, facts: HostFacts) -> It
 def _ports_of_roles(view: ClusterView, host: HostView) -> set[int]:
     """Return the ports on which the host will listen in its roles."""
     ports = {*CONTROL_PLANE_PORTS, int(view.spec.endpoint.port)} if host.is_control_plane else set(WORKER_PORTS)
-    runs_registry = "registry" in host.roles or (host.is_control_plane and view.has_registry(host))
+    runs_registry = "registry" in host.roles or view.has_registry(host)
     if runs_registry:
         ports.add(int(view.spec.registry.port))
     if runs_registry and image_has_tls(view):
