@@ -9,6 +9,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
+from simulator.usable_nodes import UsableNodes
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.errors import Fenced, TransientError
 from sealcluster.core.masking import own_mask
@@ -80,6 +81,7 @@ class Simulation:
         self.workloads = ModelWorkloads(self.model)
         self.store = FakeStore()
         self.bmcs = ModelBmcs(self.model)
+        self._usable_nodes = UsableNodes(self.model)
         self.pace = Pace()
         """Polling pace, shared by all operators of this process. Several simulations may share one."""
         self.pods_apart_since: float | None = None
@@ -165,6 +167,7 @@ class Simulation:
             effects.alive()
             waits.check(report)
             self._follow_drains(report)
+            self._usable_nodes.report(report)
             for violation in reused_results.outdated(report.view) if self.replans else ():
                 self.model.violate(violation)
             operator.reports.append(report)

@@ -39,7 +39,7 @@ def node_facts(node: Mapping[str, Any]) -> NodeFacts:
         boot_id=str((status.get("nodeInfo") or {}).get("bootID") or ""),
         addresses=frozenset(str(item["address"]) for item in status.get("addresses") or ()),
         unschedulable=bool(spec.get("unschedulable")),
-        cordoned=bool(spec.get("unschedulable")) and CORDONED_ANNOTATION in annotations,
+        cordoned=is_our_cordon(node),
         labels=dict(labels),
         taints=tuple(_taint(t) for t in spec.get("taints") or ()),
         our_labels=_recorded_labels(annotations.get(LABELS_ANNOTATION)),
@@ -49,6 +49,19 @@ def node_facts(node: Mapping[str, Any]) -> NodeFacts:
         why_unready="" if ready.get("status") == "True" else _one_line(str(ready.get("message") or "")),
         awaits_flannel=_awaits_flannel(status),
     )
+
+
+def is_our_cordon(node: Mapping[str, Any]) -> bool:
+    """Return True if the Node is cordoned, and we have done that."""
+    return bool((node.get("spec") or {}).get("unschedulable")) and CORDONED_ANNOTATION in (node["metadata"].get("annotations") or {})
+
+
+def cordon_patch(node: Mapping[str, Any], *, unschedulable: bool) -> dict[str, Any]:
+    """Return the patch that cordons or uncordons the Node; empty if it needs none."""
+    if bool((node.get("spec") or {}).get("unschedulable")) == unschedulable:
+        return {}
+    annotations = {CORDONED_ANNOTATION: "true" if unschedulable else None}
+    return {"metadata": {"annotations": annotations}, "spec": {"unschedulable": unschedulable or None}}
 
 
 def _awaits_flannel(status: Mapping[str, Any]) -> bool:

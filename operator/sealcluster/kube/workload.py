@@ -17,6 +17,7 @@ from dataclasses import dataclass, field
 from functools import partial, wraps
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
+from sealcluster.kube.nodes import cordon_patch
 from sealcluster.api.conditions import Reason
 from sealcluster.core.data_identity import DataMark
 from sealcluster.core.errors import SealError, TransientError
@@ -205,12 +206,11 @@ class KubeWorkload:
             await client.patch(NODES, name, patch)
 
     @_with_client
+    @on_conflict(PATCH_ATTEMPTS)
     async def set_unschedulable(self, client: KubeClient, name: str, value: bool) -> None:
-        """Cordon or uncordon. A Node that is cordoned already stays as it is, so that nobody takes it for ours."""
-        node = await client.get(NODES, name)
-        if bool((node.get("spec") or {}).get("unschedulable")) != value:
-            annotations = {CORDONED_ANNOTATION: "true" if value else None}
-            await client.patch(NODES, name, {"metadata": {"annotations": annotations}, "spec": {"unschedulable": value or None}})
+        """Cordon the Node, or end our cordon. See `nodes.cordon_patch` for that of somebody else."""
+        if patch := cordon_patch(await client.get(NODES, name), unschedulable=value):
+            await client.patch(NODES, name, patch)
 
     @_with_client
     async def unsettled_proxies(self, client: KubeClient) -> int:

@@ -21,6 +21,8 @@ _CLUSTERS = {
     if (origin, manager) != (Origin.ADOPTED, ManagedBy.OWN_OPERATOR)  # the operator is an add-on, which needs a conversion
 }
 LENGTHS = (3, 3, 4, 4, 5)
+WITH_CORDONS = 0.5
+"""The share of the scenarios in which a person cordons and uncordons from the beginning."""
 
 
 def with_set_ups(names: Iterable[str]) -> list[str]:
@@ -69,6 +71,8 @@ def drawn(seed: int) -> Scenario:
         names += rng.choices(fitting, [OPERATIONS[name].weight for name in fitting])
     rng.shuffle(names)
     names.sort(key=lambda name: OPERATIONS[name].is_last)
+    if rng.random() < WITH_CORDONS:
+        names.insert(0, "cordons")
     return Scenario(cluster, seed, tuple(with_set_ups(names)))
 
 

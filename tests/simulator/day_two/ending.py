@@ -31,7 +31,7 @@ async def settle(admin: Administrator) -> None:
     admin.checks.add_ons()
     admin.checks.logins(admin.issuer)
     for node in admin.kube.nodes.values():
-        assert not node.unschedulable, f"Ready although {node.name} is cordoned"
+        assert not node.cordoned, f"Ready although {node.name} is cordoned"
         assert all(key != OUT_OF_SERVICE for key, _, _ in node.taints), f"Ready although {node.name} is out of service"
 
 

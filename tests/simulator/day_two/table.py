@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
+from simulator.day_two.operations import planned_work
 from sealcluster.api.remedies import ManagedBy
 from simulator.day_two.administrator import Administrator
 from simulator.day_two.operations import applications, disks, drift, faults, hosts, inputs, power, records, requests, updates
@@ -79,6 +80,13 @@ OPERATIONS: dict[str, Operation] = {
     "move-all": Operation(hosts.move_all, weight=0.5),
     "second-address": Operation(hosts.move_gently, weight=0.5),
     "jump-host": Operation(hosts.use_jump_host, once=True, weight=0.3),
+    # planned work
+    "cordons": Operation(planned_work.cordon_by_hand, once=True, weight=0),
+    "swap-hosts": Operation(planned_work.swap_hosts, hosts=2, once=True, weight=2),
+    "rename-hosts": Operation(planned_work.rename_hosts, hosts=2, once=True),
+    "change-roles": Operation(planned_work.change_roles, hosts=2, once=True),
+    "rebooting-script": Operation(planned_work.reboot_in_script, _WITH_IMAGES),
+    "reboot-by-hand": Operation(planned_work.reboot_by_hand, hosts=2, weight=0.5),
     # power
     "bmcs": Operation(power.name_bmcs, once=True, weight=0.3),
     "power-off": Operation(power.switch_off, hosts=2, after=("bmcs",)),

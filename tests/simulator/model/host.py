@@ -11,6 +11,7 @@ from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
 
+from simulator.model import cordons
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import Fenced, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts, JournalEntry
@@ -225,6 +226,7 @@ class ModelHost:
             return None
         self._note_start(machine, job.steps[0], attempt)
         self.model.ledger.on_job(machine.name, job.step)
+        cordons.judge_job(self.model, machine, job.step)
         stops_timer = isinstance(job.op, ReleaseHost) and [other.key[0] for other in machine.jobs.running()] == [TIMER_JOB]
         if isinstance(job.op, CleanHost) or stops_timer:
             for cut in machine.jobs.interrupt():

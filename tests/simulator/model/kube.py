@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from simulator.clock import true_time
 from sealcluster.core.facts import DeprecatedApi, ServingRequest
 from sealcluster.core.objects import ObjectId
 from simulator.model.etcd import EtcdCluster
@@ -12,6 +13,7 @@ from simulator.model.objects import StoredObject
 
 Taint = tuple[str, str, str]
 CONTROL_PLANE_TAINT: Taint = ("node-role.kubernetes.io/control-plane", "", "NoSchedule")
+KUBECTL = "kubectl"
 NODE_GRACE = 40.0
 """Seconds without a heartbeat until a Node is NotReady."""
 
@@ -34,9 +36,14 @@ class ModelNode:
     boot_id: str = ""
     addresses: frozenset[str] = frozenset()
     """Its name and its address."""
-    unschedulable: bool = False
-    cordoned: bool = False
-    """SealCluster cordoned it."""
+    cordoned_by: str = ""
+    """The field manager that has set `spec.unschedulable`; empty while the Node takes pods."""
+    has_cordon_mark: bool = False
+    """True while it has SealCluster's annotation, which kubectl leaves alone."""
+    is_drained: bool = False
+    """True from the eviction of its last pod until it is uncordoned."""
+    reopened_at: float | None = None
+    """When a person uncordoned it, unless it has been drained since."""
     labels: dict[str, str] = field(default_factory=dict)
     taints: tuple[Taint, ...] = ()
     our_labels: frozenset[str] = frozenset()
@@ -53,6 +60,23 @@ class ModelNode:
     pressure: tuple[str, ...] = ()
     freed_at: float = 0.0
     """When its pods went after it was tainted as out of service; 0: they have not."""
+
+    @property
+    def unschedulable(self) -> bool:
+        """Setting it does what `kubectl cordon` or `kubectl uncordon` does."""
+        return bool(self.cordoned_by)
+
+    @unschedulable.setter
+    def unschedulable(self, value: bool) -> None:
+        if value:
+            self.cordoned_by = self.cordoned_by or KUBECTL
+        elif self.cordoned_by:
+            self.cordoned_by, self.is_drained, self.reopened_at = "", False, true_time()
+
+    @property
+    def cordoned(self) -> bool:
+        """True if the cordon is SealCluster's."""
+        return self.cordoned_by not in ("", KUBECTL)
 
 
 @dataclass

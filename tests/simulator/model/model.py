@@ -22,6 +22,9 @@ from simulator.model.network import Network
 from simulator.model.pods import StaticPods
 from simulator.model.timing import Timing
 
+RENAMED = "renamed-"
+"""A host whose name has this prefix is the machine without it."""
+
 
 class Model:
     """Everything outside the operator. Create it inside a running `VirtualLoop`.
@@ -60,8 +63,8 @@ class Model:
         return self.network.named
 
     def machine(self, name: str) -> Machine:
-        """The machine with this name."""
-        return self.machines[name]
+        """The machine with this name, or the one that a spec has renamed to it."""
+        return self.machines[name.removeprefix(RENAMED)]
 
     def holder(self, address: str) -> Machine | None:
         """The machine that has this address of a control plane."""

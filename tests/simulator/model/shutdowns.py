@@ -57,5 +57,7 @@ def has_pods_that_could_leave(run: Execution) -> bool:
     node = kube.nodes.get(run.machine.name) if kube else None
     if kube is None or node is None or node.unschedulable or run.machine.is_updated_alone:
         return False
+    if node.reopened_at is not None:  # `cordons.judge_job` knows whether that came in time
+        return False
     others = (other for other in kube.nodes.values() if other is not node and other.ready and not other.unschedulable)
     return any(CONTROL_PLANE_TAINT not in other.taints for other in others)

@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 
+from simulator.model import cordons
+from sealcluster.kube.nodes import cordon_patch, is_our_cordon
 from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use
 from sealcluster.core.deliveries import NamedImages, references_in
@@ -107,11 +109,14 @@ class ModelWorkload:
 
     async def _writable(self, what: str, *, reads_nodes: bool = True) -> ModelKube:
         kube = await self._kube(what, reads_nodes=reads_nodes)
+        self._check_write(kube, what)
+        return kube
+
+    def _check_write(self, kube: ModelKube, what: str) -> None:
         if any(kube is stray for stray in self._model.control_planes.strays.values()):
             self._model.violate(f"{what}: it is written to an etcd that has lost its data")
         if kube.etcd.alarms:
             raise TransientError(f"{what}: 500 {NO_SPACE}", reason=Reason.ENDPOINT_UNREACHABLE)
-        return kube
 
     async def network_objects(self) -> NetworkObjects:
         """The objects of the pod network, Services and DNS."""
@@ -201,10 +206,12 @@ class ModelWorkload:
             node.our_taints = frozenset((key, effect) for key, _, effect in taints)
 
     async def set_unschedulable(self, name: str, value: bool) -> None:
-        """Cordon or uncordon a node."""
-        node = self._node(await self._writable(f"cordoning node {name}"), name)
-        if node.unschedulable != value:
-            node.unschedulable = node.cordoned = value
+        """Cordon a node, or end our cordon, by the same patch as the real adapter."""
+        kube = await self._kube(f"cordoning node {name}")
+        node = self._node(kube, name)
+        if patch := cordon_patch(cordons.as_object(node), unschedulable=value):
+            self._check_write(kube, f"cordoning node {name}")
+            cordons.apply(self._model, node, patch)
 
     async def unsettled_proxies(self) -> int:
         """Pods of kube-proxy that wait for their replacement, and those on Nodes that are not Ready."""
@@ -214,8 +221,11 @@ class ModelWorkload:
 
     async def evict_pods(self, node: str, *, force: bool = False, empty_dir: bool = True, pods: DrainPods | None = None) -> tuple[int, str]:
         """Evict half of the node's pods. Returns the number of remaining pods, and why an eviction is blocked."""
-        kube = await self._writable(f"evicting pods of {node}")
+        kube = await self._kube(f"evicting pods of {node}")
         found = self._node(kube, node)
+        if found.is_drained and self._parent.user_pods is None:
+            return 0, ""
+        self._check_write(kube, f"evicting pods of {node}")
         blocked = kube.blocked_evictions.get(node, "")
         if blocked:
             return max(found.pods, 1), blocked
@@ -224,9 +234,12 @@ class ModelWorkload:
         kube.dns_nodes = ["" if name == node else name for name in kube.dns_nodes]
         if self._parent.user_pods is not None:
             left, blockers = self._parent.user_pods.evict(node, force=force, empty_dir=empty_dir, uids=pods.uids if pods else None)
-            return left, "".join(blockers[:1])
-        left, found.pods = found.pods // 2, found.pods // 2
-        return left, ""
+        else:
+            found.pods //= 2
+            left, blockers = found.pods, ()
+        if not left and found.unschedulable:
+            found.is_drained, found.reopened_at = True, None
+        return left, "".join(blockers[:1])
 
     async def drain_blockers(self, node: str, *, force: bool = False, empty_dir: bool = True) -> tuple[str, ...]:
         """Why evictions would be blocked."""
@@ -373,7 +386,7 @@ def _facts(node: ModelNode) -> NodeFacts:
         boot_id=node.boot_id,
         addresses=node.addresses,
         unschedulable=node.unschedulable,
-        cordoned=node.unschedulable and node.cordoned,
+        cordoned=node.unschedulable and is_our_cordon(cordons.as_object(node)),
         labels={ARCH_LABEL: node.arch, **node.labels},
         taints=node.taints,
         our_labels=node.our_labels,

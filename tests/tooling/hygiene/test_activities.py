@@ -126,9 +126,9 @@ def test_a_raw_read_is_found(source, operation):
 
 
 MARKS = {
-    r"\.(drained|cordoned)\b|\b(drained|cordoned)=|\.(with|remember)_drained\(|CORDONED_ANNOTATION": {
+    r"\.(drained|cordoned|has_cordon_mark)\b|\b(drained|cordoned|has_cordon_mark)=|\.(with|remember)_drained\(|CORDONED_ANNOTATION": {
         *("core/drains.py", "phases/steps/drains.py", "core/state.py"),
-        *("engine/knowledge.py", "engine/observer.py", "engine/scheduler.py", "kube/nodes.py", "kube/workload.py"),
+        *("engine/knowledge.py", "engine/observer.py", "engine/scheduler.py", "kube/nodes.py"),
     },
     r"\.set_unschedulable\(": {"phases/steps/drains.py"},
     r"entry\.leaving\b|\.(removal_requested|rejoining)\b|\b(leaving|removal_requested|rejoining)=": {"core/state.py"},

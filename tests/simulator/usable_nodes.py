@@ -1,0 +1,84 @@
+"""The judge of planned work: no cordon of ours leaves fewer usable Nodes than the smaller spec has, less `maxUnavailable`.
+
+And a healthy host is not drained for its removal before the new machines of the same edit have joined. The reports
+tell only which spec is in force, and when a change has ended. A Node that a person has cordoned keeps its pods, so it is usable.
+"""
+
+from __future__ import annotations
+
+from sealcluster.api import SealClusterSpec
+from sealcluster.status.report import Report
+from simulator.model.cordons import NOTICED, is_known_to_be_ready
+from simulator.model.kube import NODE_GRACE, ModelKube, ModelNode
+from simulator.model.model import Model
+
+
+class UsableNodes:
+    """Sees each cordon as it arrives."""
+
+    def __init__(self, model: Model) -> None:
+        self._model = model
+        self._cluster_id = ""
+        self._spec: SealClusterSpec | None = None
+        self._size = 0
+        """The fewest hosts in any spec since the cluster was last Ready."""
+        self._successors: dict[str, set[str]] = {}
+        """By dropped host: the hosts that the same edit has added on other machines."""
+        model.ledger.on_cordon = self._judge
+
+    def report(self, report: Report) -> None:
+        """Follow the accepted spec."""
+        former, self._spec, self._cluster_id = self._spec, report.view.spec, report.view.state.cluster_id
+        kube = self._model.kube_of(self._cluster_id)
+        if kube is None:
+            return
+        if report.ready:
+            self._size, self._successors = len(kube.nodes), {}
+        elif former is not None and former is not self._spec:
+            self._note_edit(kube, former, self._spec)
+
+    def _note_edit(self, kube: ModelKube, before: SealClusterSpec, after: SealClusterSpec) -> None:
+        names, addresses = {host.name for host in before.hosts}, {host.address for host in before.hosts}
+        added = {str(host.name) for host in after.hosts if host.name not in names and host.address not in addresses}
+        for name in names - {host.name for host in after.hosts}:
+            self._successors[name] = added - kube.nodes.keys()
+            if name in kube.nodes and not self._reports(kube, kube.nodes[name]):
+                self._size -= 1  # a fault has taken it, and its successor need not have come yet
+        self._size = min(self._size, len(after.hosts))
+
+    def _judge(self, name: str) -> None:
+        kube, spec = self._model.kube_of(self._cluster_id), self._spec
+        node = kube.nodes.get(name) if kube is not None else None
+        if kube is None or spec is None or node is None:
+            return
+        if not is_known_to_be_ready(node, self._model.now()) or not self._reports(kube, node):
+            return
+        others = [other for other in kube.nodes.values() if other is not node]
+        usable = sorted(other.name for other in others if self._is_usable(other))
+        needed = self._size - _max_unavailable(spec)
+        if self._holds_up_joins(node, spec):
+            needed -= max(0, self._size - 1 - sum(other.ready for other in others))
+        if len(usable) < needed:
+            self._model.violate(f"the cordon of {name} leaves the usable Nodes {usable}, and {needed} are needed")
+        for successor in sorted(self._successors.pop(name, ())):
+            entry = spec.host(successor)
+            is_awaited = spec.host(name) is None and entry is not None and not entry.maintenance
+            if is_awaited and successor not in kube.nodes:
+                self._model.violate(f"{name} is drained for its removal before {successor} has joined")
+
+    def _holds_up_joins(self, node: ModelNode, spec: SealClusterSpec) -> bool:
+        """Return True for a control-plane host that stays in service. Missing workers may need its update before they can return."""
+        entry = spec.host(node.name)
+        return node.control_plane and entry is not None and entry.is_control_plane and not entry.maintenance
+
+    def _reports(self, kube: ModelKube, node: ModelNode) -> bool:
+        return self._model.control_planes.kubelet_reports(self._model.machine(node.machine), kube, self._model.now())
+
+    def _is_usable(self, node: ModelNode) -> bool:
+        has_just_failed = node.stale and self._model.now() - node.seen_at < NODE_GRACE + NOTICED
+        return (node.ready or has_just_failed) and not node.cordoned
+
+
+def _max_unavailable(spec: SealClusterSpec) -> int:
+    value = spec.rollout.max_unavailable
+    return value if isinstance(value, int) else max(1, len(spec.workers()) * int(value.rstrip("%")) // 100)
