@@ -102,6 +102,7 @@ nav:
     - Charts and values: design/charts.md
     - Changes of add-ons: design/add-on-changes.md
     - Upgrades and rollouts: design/rollouts.md
+    - Drains and maxUnavailable: design/drains.md
     - Choice of versions: design/version-choice.md
     - Settings of components: design/settings.md
     - Tests and repairs of hosts: design/repairs.md

@@ -1826,7 +1826,8 @@ spec:
                   maxUnavailable:
                     default: 1
                     description: 'Maximum number of hosts that are drained at the same time, control-plane hosts included:
-                      a number, or a percentage of the number of workers, rounded down to at least one host. Default: 1.'
+                      a number, or a percentage of the number of workers, rounded down to at least one host. Hosts that are
+                      down, or have left to join again, count too. Default: 1.'
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: must be a number from 1 to 2000 or a percentage from 1% to 100%

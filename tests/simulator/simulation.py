@@ -9,7 +9,6 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from simulator.usable_nodes import UsableNodes
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.errors import Fenced, TransientError
 from sealcluster.core.masking import own_mask
@@ -31,6 +30,7 @@ from simulator.model.kube import CONTROL_PLANE_TAINT
 from simulator.model.machine import Machine
 from simulator.model.model import Model
 from simulator.model.workload import ModelWorkloads
+from simulator.usable_nodes import UsableNodes
 
 RESTART = 5.0
 """Seconds before an engine is started again after a transient error, as the manager does."""

@@ -20,6 +20,7 @@ class UsableNodes:
         self._model = model
         self._cluster_id = ""
         self._spec: SealClusterSpec | None = None
+        self._ready_at = 0.0
         self._size = 0
         """The fewest hosts in any spec since the cluster was last Ready."""
         self._successors: dict[str, set[str]] = {}
@@ -33,7 +34,7 @@ class UsableNodes:
         if kube is None:
             return
         if report.ready:
-            self._size, self._successors = len(kube.nodes), {}
+            self._ready_at, self._size, self._successors = self._model.now(), len(kube.nodes), {}
         elif former is not None and former is not self._spec:
             self._note_edit(kube, former, self._spec)
 
@@ -51,13 +52,16 @@ class UsableNodes:
         node = kube.nodes.get(name) if kube is not None else None
         if kube is None or spec is None or node is None:
             return
-        if not is_known_to_be_ready(node, self._model.now()) or not self._reports(kube, node):
+        was_seen_ready = node.ready and node.healthy_since is not None and node.healthy_since < self._ready_at
+        if not (was_seen_ready or is_known_to_be_ready(node, self._model.now())) or not self._reports(kube, node):
             return
         others = [other for other in kube.nodes.values() if other is not node]
         usable = sorted(other.name for other in others if self._is_usable(other))
         needed = self._size - _max_unavailable(spec)
         if self._holds_up_joins(node, spec):
-            needed -= max(0, self._size - 1 - sum(other.ready for other in others))
+            awaiting_successor = [other for other in others if other.is_drained and spec.host(other.name) is None]
+            present = sum(other.ready and other not in awaiting_successor for other in others)
+            needed -= max(0, self._size - 1 - present)
         if len(usable) < needed:
             self._model.violate(f"the cordon of {name} leaves the usable Nodes {usable}, and {needed} are needed")
         for successor in sorted(self._successors.pop(name, ())):

@@ -172,7 +172,7 @@ class Rollout(ApiModel):
         ),
     ] = 1
     """Maximum number of hosts that are drained at the same time, control-plane hosts included: a number, or a percentage of the number
-    of workers, rounded down to at least one host."""
+    of workers, rounded down to at least one host. Hosts that are down, or have left to join again, count too."""
 
     drain: Drain = Drain()
     """How Nodes are drained."""

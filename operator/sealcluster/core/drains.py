@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.state import MAINTENANCE, InventoryEntry
 
 if TYPE_CHECKING:
@@ -32,6 +33,8 @@ class Cordon(Enum):
     NONE = auto()
     OURS = auto()
     FOREIGN = auto()
+    STALE_MARK = auto()
+    """A person has ended our cordon, and may have cordoned the Node again since."""
     NO_NODE = auto()
     """The host has no Node, or the API does not answer."""
 
@@ -47,7 +50,7 @@ class Drain:
     @property
     def is_reopened(self) -> bool:
         """True if the Node may have pods although it counts as drained. It was uncordoned, or it is the only one for its pods."""
-        return bool(self.purposes) and self.cordon is Cordon.NONE
+        return bool(self.purposes) and self.cordon in (Cordon.NONE, Cordon.STALE_MARK)
 
     @property
     def has_planned_cordon(self) -> bool:
@@ -76,11 +79,21 @@ def drain_of(view: ObservedCluster, host: HostView) -> Drain:
     return Drain(frozenset(purposes), cordon) if purposes else _WITHOUT_PURPOSE[cordon]
 
 
+def is_drain_blocked(view: ObservedCluster, host: HostView) -> bool:
+    """Return True if a drain under somebody else's cordon has left pods. Nothing else shows that it has begun."""
+    if _cordon_of(view.node(host)) is not Cordon.FOREIGN:
+        return False
+    problems = (failure.problem for failure in view.failures.values())
+    return any(problem.reason is Reason.DRAIN_BLOCKED and problem.host == host.name for problem in problems)
+
+
 def _cordon_of(node: NodeFacts | None) -> Cordon:
     if node is None:
         return Cordon.NO_NODE
     if node.cordoned:
         return Cordon.OURS
+    if node.has_cordon_mark:
+        return Cordon.STALE_MARK
     return Cordon.FOREIGN if node.unschedulable else Cordon.NONE
 
 

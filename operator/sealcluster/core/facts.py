@@ -436,7 +436,9 @@ class NodeFacts:
     """Its names and addresses, as its kubelet last reported them."""
     unschedulable: bool = False
     cordoned: bool = False
-    """True if we cordoned it, from an annotation of the Node. Nodes that others cordoned stay so."""
+    """True if we cordoned it. Nodes that others cordoned stay so."""
+    has_cordon_mark: bool = False
+    """True if it has the annotation of our cordon. A person's uncordon leaves that behind."""
     labels: Mapping[str, str] = field(default_factory=dict)
     taints: tuple[tuple[str, str, str], ...] = ()
     """(key, value, effect)."""

@@ -7,6 +7,7 @@ from enum import Enum, auto
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.authorisation import Authorisation
+from sealcluster.core.drains import Purpose
 from sealcluster.core.permits import Input, Permit
 from sealcluster.core.waits import OWN_HOST, Awaited, Wait
 
@@ -52,6 +53,8 @@ class ActionType:
     """True if it changes nothing but objects in the cluster's API, so that its host need not be observed afterwards."""
     permit: Permit | None = None
     """When it may run, if that differs from `Phase.permit`."""
+    needs_drain: bool = False
+    """True if it relies on an earlier drain of its host. Pods that have come since are evicted right before it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,6 +78,8 @@ class Action:
     """True if a certificate would expire without it, so that it does not wait for other hosts to recover."""
     drains: bool = False
     """True if it drains its host. What would block that is observed beforehand."""
+    takes_slot: Purpose | None = None
+    """Set if it begins work for which its host counts against `spec.rollout.maxUnavailable`."""
     gated: bool = False
     """True if it takes its host out of service and repairs nothing, so that it waits for `spec.rollout.gates`."""
     watch: tuple[str, ...] = ()
@@ -122,6 +127,11 @@ class Action:
     def disruptive(self) -> bool:
         """True if it stops anything."""
         return self.type.stops is not Stops.NOTHING
+
+    @property
+    def disrupted_host(self) -> str:
+        """The host that it disrupts. A member of etcd is removed by a job on another host."""
+        return self.subject if self.type.stops is Stops.MEMBER and self.subject else self.host
 
     @property
     def key(self) -> str:

@@ -25,6 +25,7 @@ from sealcluster.engine.observations import ReturnedFacts
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.planner import Planner, all_actions
 from sealcluster.phases import Context, Phase
+from sealcluster.phases.steps.drains import drain_again
 from sealcluster.rules import waits
 from sealcluster.rules.gate import Gate
 from sealcluster.rules.host_removal import CLEAN_JOB
@@ -232,7 +233,9 @@ class Scheduler:
         log.info("%s: %s", phase.title, action.title, extra={**log_context, "why": action.justification})
         try:
             async with self.observer.budgets.of(action):
-                await phase.apply(self._context(executor, action, view), view, action)
+                context = self._context(executor, action, view)
+                await drain_again(context, view, action)
+                await phase.apply(context, view, action)
         except Fenced as error:
             self.fenced = error
         except StateConflict as error:

@@ -8,6 +8,7 @@ from typing import Any
 
 from sealcluster.core.facts import NodeFacts
 from sealcluster.core.redact import whole_words
+from sealcluster.kube.client import FIELD_MANAGER
 
 CONTROL_PLANE_TAINTS = frozenset({"node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"})
 TAINTS_ANNOTATION = "sealcluster.io/taints"
@@ -40,6 +41,7 @@ def node_facts(node: Mapping[str, Any]) -> NodeFacts:
         addresses=frozenset(str(item["address"]) for item in status.get("addresses") or ()),
         unschedulable=bool(spec.get("unschedulable")),
         cordoned=is_our_cordon(node),
+        has_cordon_mark=_has_cordon_mark(node),
         labels=dict(labels),
         taints=tuple(_taint(t) for t in spec.get("taints") or ()),
         our_labels=_recorded_labels(annotations.get(LABELS_ANNOTATION)),
@@ -52,16 +54,37 @@ def node_facts(node: Mapping[str, Any]) -> NodeFacts:
 
 
 def is_our_cordon(node: Mapping[str, Any]) -> bool:
-    """Return True if the Node is cordoned, and we have done that."""
-    return bool((node.get("spec") or {}).get("unschedulable")) and CORDONED_ANNOTATION in (node["metadata"].get("annotations") or {})
+    """Return True if the Node is cordoned, and we have done that.
+
+    `kubectl uncordon` leaves our annotation behind, so only the field's manager shows that a later cordon is somebody else's.
+    """
+    if not _is_unschedulable(node) or not _has_cordon_mark(node):
+        return False
+    entries = node["metadata"].get("managedFields") or ()
+    managers = {entry.get("manager") for entry in entries if "f:unschedulable" in (entry.get("fieldsV1") or {}).get("f:spec", {})}
+    return managers <= {FIELD_MANAGER}
 
 
 def cordon_patch(node: Mapping[str, Any], *, unschedulable: bool) -> dict[str, Any]:
-    """Return the patch that cordons or uncordons the Node; empty if it needs none."""
-    if bool((node.get("spec") or {}).get("unschedulable")) == unschedulable:
-        return {}
-    annotations = {CORDONED_ANNOTATION: "true" if unschedulable else None}
-    return {"metadata": {"annotations": annotations}, "spec": {"unschedulable": unschedulable or None}}
+    """Return the patch that cordons the Node or ends our cordon; empty if it needs none.
+
+    Somebody else's cordon stays theirs either way, and an annotation that has outlived ours is removed.
+    """
+    version = {"resourceVersion": node["metadata"]["resourceVersion"]}
+    if unschedulable and not _is_unschedulable(node):
+        return {"metadata": {**version, "annotations": {CORDONED_ANNOTATION: "true"}}, "spec": {"unschedulable": True}}
+    without_mark = {"metadata": {**version, "annotations": {CORDONED_ANNOTATION: None}}}
+    if is_our_cordon(node):
+        return {} if unschedulable else {**without_mark, "spec": {"unschedulable": None}}
+    return without_mark if _has_cordon_mark(node) else {}
+
+
+def _is_unschedulable(node: Mapping[str, Any]) -> bool:
+    return bool((node.get("spec") or {}).get("unschedulable"))
+
+
+def _has_cordon_mark(node: Mapping[str, Any]) -> bool:
+    return CORDONED_ANNOTATION in (node["metadata"].get("annotations") or {})
 
 
 def _awaits_flannel(status: Mapping[str, Any]) -> bool:

@@ -17,7 +17,6 @@ from dataclasses import dataclass, field
 from functools import partial, wraps
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
-from sealcluster.kube.nodes import cordon_patch
 from sealcluster.api.conditions import Reason
 from sealcluster.core.data_identity import DataMark
 from sealcluster.core.errors import SealError, TransientError
@@ -37,7 +36,7 @@ from sealcluster.kube.leader_leases import leader_leases, lease_refusal, pod_ref
 from sealcluster.kube.lost_node import free_round, pods_on, remove_our_taint
 from sealcluster.kube.named_images import named_images
 from sealcluster.kube.network import first_pod_error, network_objects
-from sealcluster.kube.nodes import CORDONED_ANNOTATION, Taint, dns_ready, node_facts, node_patch, unsettled_pods
+from sealcluster.kube.nodes import Taint, cordon_patch, dns_ready, node_facts, node_patch, unsettled_pods
 from sealcluster.kube.objects import Objects
 from sealcluster.kube.resources import (
     CERTIFICATE_REQUESTS,

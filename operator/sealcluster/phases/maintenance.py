@@ -4,20 +4,14 @@ The state record names the hosts that were drained, because a person may switch 
 it finds them drained, brings what they have missed, and uncordons them.
 """
 
-from collections.abc import Mapping
-
 from sealcluster.api.status import HostState
 from sealcluster.core.activities import Activity
 from sealcluster.core.drains import Purpose, drain_of
-from sealcluster.core.host_view import HostView
 from sealcluster.core.permits import OUT_OF_SERVICE, UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.drains import take_out
-from sealcluster.rules.disruption import reason_not_to_disrupt
-from sealcluster.rules.drains import names_in_maintenance, reason_not_to_drain, unavailable_hosts
 from sealcluster.rules.names import REACHABLE_API_SERVER
 
 DRAIN = ActionType("drain", "drain for maintenance", Stops.HOST)
@@ -38,28 +32,16 @@ class Maintenance(Phase):
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan a drain for each host in maintenance that is not drained yet."""
-        hosts = [view.hosts[name] for name in names_in_maintenance(view)]
+        hosts = [host for host in view.desired if host.set_aside and view.joined(host)]
         undrained = [host for host in hosts if view.node(host) is not None and not drain_of(view, host).holds_for(Purpose.MAINTENANCE)]
-        unavailable = unavailable_hosts(view)
         why = "the spec puts it into maintenance"
-        actions = []
-        for host in undrained:
-            waiting_for = _reason_not_to_begin(view, host, unavailable)
-            if not waiting_for:
-                unavailable[host.name] = None
-            action = Action(self.name, DRAIN, host.name, why=why, waiting_for=waiting_for, drains=True, gated=True)
-            actions.append(action)
+        wait = REACHABLE_API_SERVER if view.leader is None or not view.cluster.reachable else None
+        actions = (
+            Action(self.name, DRAIN, host.name, why=why, waiting_for=wait, drains=True, gated=True, takes_slot=Purpose.MAINTENANCE)
+            for host in undrained
+        )
         return PhasePlan(tuple(actions), done=len(hosts) - len(undrained), total=len(hosts))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Cordon and drain the Node, and record that. Nothing runs on the host itself."""
         await take_out(context, view, action, Purpose.MAINTENANCE)
-
-
-def _reason_not_to_begin(view: ClusterView, host: HostView, unavailable: Mapping[str, None]) -> Wait | None:
-    """Return what the drain of a host waits for while these hosts are unavailable, or None if it may begin."""
-    if view.leader is None or not view.cluster.reachable:
-        return REACHABLE_API_SERVER
-    if wait := reason_not_to_disrupt(view, host, DRAIN.stops):
-        return wait
-    return reason_not_to_drain(view, host, unavailable)

@@ -1,15 +1,18 @@
 """Reconcile the labels and taints of Nodes with the spec."""
 
 from sealcluster.core.activities import Activity
+from sealcluster.core.drains import Cordon, drain_of
 from sealcluster.core.facts import NodeFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.permits import UPKEEP
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.phases.steps.drains import uncordon
 from sealcluster.rules.taints import managed_taints, taint_id, wanted_taints
 
 UPDATE = ActionType("update", "update labels and taints", Stops.NOTHING, only_api=True)
+UNMARK = ActionType("unmark", "remove the annotation of a former cordon", Stops.NOTHING, only_api=True)
 
 
 class NodeSettings(Phase):
@@ -30,17 +33,28 @@ class NodeSettings(Phase):
         nodes = [(host, node) for host in view.desired if (node := view.node(host)) is not None]
         outdated = [host for host, node in nodes if _differs(view, host, node)]
         actions = tuple(Action(self.name, UPDATE, host.name, why="they differ from the spec") for host in outdated)
+        marked = (host for host, _ in nodes if _has_needless_mark(view, host))
+        actions += tuple(Action(self.name, UNMARK, host.name, why="a person has uncordoned it", housekeeping=True) for host in marked)
         return PhasePlan(actions, done=len(nodes) - len(outdated), total=len(view.desired))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Update the Node's labels and taints with one patch."""
+        """Update the Node's labels and taints with one patch, or remove the mark of a former cordon."""
         host = view.hosts[action.host]
+        if action.type is UNMARK:
+            await uncordon(context, host)
+            return
         node = view.node(host)
         assert host.spec is not None and node is not None
         obsolete = node.our_labels - host.spec.labels.keys()
         labels: dict[str, str | None] = dict.fromkeys(obsolete)  # None deletes a label
         labels.update(host.spec.labels)
         await context.executor.workload.patch_node(host.name, labels, wanted_taints(view, host, node))
+
+
+def _has_needless_mark(view: ClusterView, host: HostView) -> bool:
+    """Return True if our annotation has outlived its cordon. While the host counts as drained, it shows that pods may have come."""
+    drain = drain_of(view, host)
+    return drain.cordon is Cordon.STALE_MARK and not drain.purposes
 
 
 def _differs(view: ClusterView, host: HostView, node: NodeFacts) -> bool:

@@ -30,12 +30,12 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.clean import clean
-from sealcluster.phases.steps.drains import cordon, take_out
+from sealcluster.phases.steps.drains import cordon, take_out, uncordon
 from sealcluster.phases.steps.etcd_lock import compare_other_members, ensure_no_etcd_job, remove_member
 from sealcluster.phases.steps.join import check_cluster_takes_joins, undo_join
 from sealcluster.phases.steps.lost_host import await_freed
 from sealcluster.rules import authorisations, waits
-from sealcluster.rules.drains import max_unavailable, names_in_maintenance, reason_not_to_drain, unavailable_hosts
+from sealcluster.rules.drains import has_abandoned_drain, is_out_of_service, max_unavailable
 from sealcluster.rules.etcd.lock import unreachable_holder, waiting_for_holder
 from sealcluster.rules.host_removal import (
     CLEAN_JOB,
@@ -74,12 +74,13 @@ _REJOINING = _REMOVING.needing(Input.KUBEADM_CONFIG, Input.REGISTRY_FILES)
 
 BEGIN = ActionType("begin", "begin the removal", Stops.PODS)
 REJOIN = ActionType("rejoin", "leave the cluster and join it again", Stops.PODS, permit=_REJOINING)
-UNDO_JOIN = ActionType("undo-join", "undo its join", Stops.MEMBER)
+UNDO_JOIN = ActionType("undo-join", "undo its join", Stops.MEMBER, needs_drain=True)
 RETURN = ActionType("return", "let it join again", Stops.NOTHING)
 FORGET_REJOINS = ActionType("forget-rejoins", "forget which hosts may join again", Stops.NOTHING)
 CORDON = ActionType("cordon", "cordon", Stops.PODS)
+UNCORDON = ActionType("uncordon", "uncordon", Stops.NOTHING)
 DRAIN = ActionType("drain", "drain", Stops.PODS)
-CLEAN = ActionType("clean", "clean the host", Stops.MEMBER)
+CLEAN = ActionType("clean", "clean the host", Stops.MEMBER, needs_drain=True)
 FREE = ActionType("free", "fail over its pods and volumes", Stops.PODS)
 FORGET_CLAIMS = ActionType("forget-claims", "forget the PVCs of lost hosts", Stops.NOTHING)
 DELETE_NODE = ActionType("delete-node", "delete its Node", Stops.PODS)
@@ -151,8 +152,8 @@ class RemoveHosts(Phase):
         """
         actions: list[Action] = []
         problems: list[Problem] = []
-        unavailable = unavailable_hosts(view, *names_in_maintenance(view))
-        for host in view.leaving:
+        # Workers get the slots first: the load balancer of one that leaves knows no new control-plane host.
+        for host in sorted(view.leaving, key=lambda each: each.was_control_plane):
             is_lost = acknowledged_lost(view, host)
             if out_of_reach(host) and not is_lost:
                 problems.append(lost_host_problem(view, host, self.name))
@@ -160,15 +161,13 @@ class RemoveHosts(Phase):
             if host.facts is None and not is_lost:  # it was not observed yet
                 continue
             step = self._next_step(view, host, is_lost=is_lost)
+            is_held = isinstance(step, Problem) or step.waiting_for is not None
+            if is_held and has_abandoned_drain(view, host):
+                actions.append(Action(self.name, UNCORDON, host.name, why="its removal begins later"))
             if isinstance(step, Problem):
                 problems.append(step)
                 continue
             wait = step.waiting_for
-            leads_to_drain = step.kind in (BEGIN, CORDON, DRAIN) and not is_lost
-            if not wait and leads_to_drain and view.node(host) is not None:
-                wait = reason_not_to_drain(view, host, unavailable)
-                if not wait:
-                    unavailable[host.name] = None
             if not wait and step.kind is REMOVE_MEMBER:
                 wait = self._wait_for_etcd_changes(view, host, actions, step.on)
             actions.append(self._action(view, host, replace(step, waiting_for=wait)))
@@ -178,6 +177,7 @@ class RemoveHosts(Phase):
         """Return the action that takes this step of the host's removal."""
         if step.kind is CLEAN and not request_to_remove(view, host):
             step = replace(step, kind=UNDO_JOIN)
+        leads_to_drain = step.kind in (BEGIN, CORDON, DRAIN) and ours(view, host) and view.node(host) is not None
         authorise = _AUTHORISATIONS.get(step.kind)
         return Action(
             self.name,
@@ -188,7 +188,9 @@ class RemoveHosts(Phase):
             waiting_on=step.waiting_on,
             subject=host.name if step.kind is REMOVE_MEMBER else "",
             gated=step.kind in (CORDON, DRAIN),
+            takes_slot=Purpose.REMOVAL if leads_to_drain else None,
             watch=(host.name,),
+            watch_slowly=step.kind is BEGIN and bool(step.waiting_on),
             job={CLEAN: CLEAN_JOB, UNDO_JOIN: UNDO_JOIN_JOB}.get(step.kind, ""),
             authorisation=authorise(view, host) if authorise else None,
         )
@@ -365,7 +367,7 @@ class RemoveHosts(Phase):
         if wait is not None:
             return _waiting_step(host, wait)
         # A drain that has begun must not wait for new hosts: they wait for updates, and updates wait for the drain.
-        drain_has_begun = host.entry.has_begun_to_leave and drain_of(view, host).has_planned_cordon
+        drain_has_begun = host.entry.has_begun_to_leave and is_out_of_service(view, host)
         guard = None if drain_has_begun else replacement_guard(view, host)
         guard = guard or quorum_guard(view, host)
         if guard is not None:
@@ -461,6 +463,8 @@ class RemoveHosts(Phase):
             await executor.update_state(lambda state: _with_removal_begun(view, state, host.name))
         elif action.type is CORDON:
             await cordon(context, host)
+        elif action.type is UNCORDON:
+            await uncordon(context, host)
         elif action.type is DRAIN:
             await take_out(context, view, action, Purpose.REMOVAL)
         elif action.type is REMOVE_MEMBER:

@@ -159,7 +159,7 @@ def _uncordon(view: ClusterView, host: HostView, step: Action | Problem | None) 
     if Purpose.REPAIR not in drain_of(view, host).purposes or host.treatment.boot_id or treatment.runs_interruption(view, host):
         return None
     goes_on = isinstance(step, Action) and not view.backing_off(step.key)
-    if goes_on and treatment.is_drained(view, host):
+    if goes_on and treatment.has_recent_drain(view, host):
         return None
     wait = None if view.cluster.reachable else REACHABLE_API_SERVER
     return Action(treatment.PHASE, UNCORDON, host.name, why="it was drained for a repair", waiting_for=wait)

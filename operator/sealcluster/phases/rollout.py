@@ -45,7 +45,7 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.configure import configure
 from sealcluster.phases.steps.containerd import try_containerd
 from sealcluster.phases.steps.conversion import convert, prepare
-from sealcluster.phases.steps.drains import drain_again, put_back, take_out
+from sealcluster.phases.steps.drains import put_back, take_out
 from sealcluster.phases.steps.flag_check import check_flags
 from sealcluster.phases.steps.upgrade import upgrade
 from sealcluster.rules import waits
@@ -55,7 +55,6 @@ from sealcluster.rules.bootstrap import INIT_CRI, script_job
 from sealcluster.rules.control_plane_address import address_job, service_runs
 from sealcluster.rules.disruption import third_member
 from sealcluster.rules.distribute_rootfs import PREPARE_JOB, rootfs_ready
-from sealcluster.rules.drains import names_in_maintenance, reason_not_to_drain
 from sealcluster.rules.drift_repair import COPIES, edited_manifests
 from sealcluster.rules.etcd.quota import quota_too_low, raise_unfinished
 from sealcluster.rules.etcd.versions import missing_patches, needed_patch
@@ -112,17 +111,17 @@ _ON_ANY_MEMBER = _UPDATING.also_during(Activity.REMOVAL)  # its replacement join
 CHECK_FLAGS = ActionType(flag_check.CHECK_ACTION, "check flags and feature gates against {subject}", Stops.NOTHING, permit=_ON_ANY_MEMBER)
 DRAIN = ActionType("drain", "drain for the update", Stops.PODS)
 UNDRAINED = ActionType("drain", "begin the update without a drain: its pods stay and may restart", Stops.PODS)
-UPGRADE = ActionType("upgrade", "upgrade Kubernetes", Stops.ETCD, permit=_WITH_KUBEADM)
+UPGRADE = ActionType("upgrade", "upgrade Kubernetes", Stops.ETCD, permit=_WITH_KUBEADM, needs_drain=True)
 UPGRADE_CONTROL_PLANE = ActionType(
     "upgrade-control-plane", "upgrade the control plane to {subject}", Stops.ETCD, permit=_ON_ANY_MEMBER.needing(Input.KUBEADM_CONFIG)
 )
 PATCH_ETCD = ActionType("patch-etcd", "update etcd to {subject}", Stops.ETCD, permit=_ON_ANY_MEMBER)
 RECONNECT = ActionType("reconnect", "detach kubelet and kube-proxy from a single API server", Stops.NOTHING)
-CONFIGURE = ActionType("configure", "change kubeadm settings", Stops.ETCD, permit=_WITH_KUBEADM)
-RUN = ActionType("run", "run the {subject} script", Stops.ETCD)
-HOST_SCRIPT = ActionType("host-script", "run the host script {subject}", Stops.ETCD)
-TASK = ActionType("task", "run the operating system's task", Stops.ETCD)
-REBOOT = ActionType("reboot", "reboot", Stops.ETCD)
+CONFIGURE = ActionType("configure", "change kubeadm settings", Stops.ETCD, permit=_WITH_KUBEADM, needs_drain=True)
+RUN = ActionType("run", "run the {subject} script", Stops.ETCD, needs_drain=True)
+HOST_SCRIPT = ActionType("host-script", "run the host script {subject}", Stops.ETCD, needs_drain=True)
+TASK = ActionType("task", "run the operating system's task", Stops.ETCD, needs_drain=True)
+REBOOT = ActionType("reboot", "reboot", Stops.ETCD, needs_drain=True)
 UNCORDON = ActionType("uncordon", "uncordon", Stops.NOTHING, permit=HOST_WORK)
 RECORD = ActionType("record", "record the new version and settings", Stops.NOTHING, permit=_ON_ANY_MEMBER)
 
@@ -234,7 +233,8 @@ class Rollout(Phase):
         # The running spec is older than what some hosts have got already, so an update to it would take that back.
         is_former_spec = view.state.ran.in_force
         for host, waiting_for in queue.choose():
-            yield self._first_action(view, host, waits.COMPLETE_CONTROL_PLANE if is_former_spec else waiting_for)
+            action = self._first_action(view, host, waits.COMPLETE_CONTROL_PLANE if is_former_spec else waiting_for)
+            yield action if action.waiting_for else replace(action, takes_slot=Purpose.UPDATE)
 
     def _first_action(self, view: ClusterView, host: HostView, waiting_for: Wait | None) -> Action:
         """Return the action with which the update of a host begins."""
@@ -360,7 +360,7 @@ class Rollout(Phase):
         for host in begun:
             action = self._next_action(view, host)
             if action is not None:
-                yield _with_wait_for_maintenance(view, host, action)
+                yield action
             if _takes_pods_after_refusal(view, host):
                 # It does not wait for the Node to be Ready, because a command ends as soon as only a person can go on.
                 waiting_for = None if view.cluster.reachable else REACHABLE_API_SERVER
@@ -457,8 +457,6 @@ class Rollout(Phase):
         """Do what has to precede a step that disrupts the host."""
         if action.drains:
             await try_containerd(context, view, host)
-        if _repeats_drain(view, host, action):
-            await drain_again(context, view, host, action)
         if action.disruptive:
             if host.foreign and not update_begun(view, host):
                 await prepare(context, view, host)
@@ -517,26 +515,6 @@ class Rollout(Phase):
 def _ends_an_update(view: ClusterView, action: Action) -> bool:
     """Return True for a step on a host whose update has begun."""
     return action.type is not RECORD and action.host in view.hosts and update_begun(view, view.hosts[action.host])
-
-
-def _repeats_drain(view: ClusterView, host: HostView, action: Action) -> bool:
-    """Return True before a user's script or a reboot. A person or a restore of etcd may have uncordoned the Node since its drain.
-
-    A host that a script has broken is not drained again, because the next script may be its repair.
-    """
-    can_be_drained = view.cluster.reachable and view.has_ready_node(host) and not keeps_its_pods(view, host)
-    return action.type in (HOST_SCRIPT, TASK, REBOOT) and can_be_drained
-
-
-def _with_wait_for_maintenance(view: ClusterView, host: HostView, action: Action) -> Action:
-    """Return the action, which waits if it would drain an uncordoned worker whose place a maintenance takes.
-
-    Other updates may wait for this one, and so may a maintenance for that of a control-plane host. So neither holds it.
-    """
-    if action.waiting_for or host.is_control_plane or not _repeats_drain(view, host, action):
-        return action
-    in_maintenance = dict.fromkeys(names_in_maintenance(view))
-    return replace(action, waiting_for=reason_not_to_drain(view, host, in_maintenance))
 
 
 def _precedes_update(host: HostView, script: Script) -> bool:

@@ -39,6 +39,7 @@ from sealcluster.rules.certificates import (
     TRUST_JOB,
     hosts_with_old_authorities,
 )
+from sealcluster.rules.drains import Budget, slot_of
 from sealcluster.rules.gates import reason_to_await_gates
 from sealcluster.rules.host_removal import ETCD_JOB
 from sealcluster.rules.names import REPLACE_MEMBER, running_job
@@ -97,10 +98,9 @@ def admit(view: ClusterView, plans: Mapping[str, PhasePlan]) -> dict[str, PhaseP
     """Return the plans with a wait on every action that may not stop its host now. Earlier phases go first."""
     starting: list[Action] = []
     through_gates: list[Action] = []
+    budget = Budget(view)
     admitted = dict(plans)
-    # The gate knows of a restore only from the next pass on.
-    stopping_all = (action for plan in plans.values() for action in plan.actions if action.type.stops is Stops.CLUSTER)
-    restore_begins = not view.restoring and any(_can_run(view, action) for action in stopping_all)
+    restore_begins = _restore_begins(view, plans)
     for name, plan in plans.items():
         if not plan.actions:
             continue
@@ -109,6 +109,7 @@ def admit(view: ClusterView, plans: Mapping[str, PhasePlan]) -> dict[str, PhaseP
             action = _with_control_plane_wait(view, planned, starting)
             if restore_begins and action.type.stops is Stops.ETCD and _is_about_to_start(view, action):
                 action = replace(action, waiting_for=waits.RESTORE)
+            action = _with_budget_wait(view, action, budget)
             if action.gated and _is_about_to_start(view, action):
                 if wait := reason_to_await_gates(view, action, through_gates):
                     action = replace(action, waiting_for=wait)
@@ -116,9 +117,24 @@ def admit(view: ClusterView, plans: Mapping[str, PhasePlan]) -> dict[str, PhaseP
                     through_gates.append(action)
             if _takes_the_turn(view, action) and _can_run(view, action):
                 starting.append(action)
+            if _can_run(view, action) and (purpose := slot_of(view, action)):
+                budget.take(view.hosts[action.disrupted_host], purpose)
             actions.append(action)
         admitted[name] = replace(plan, actions=tuple(actions))
     return admitted
+
+
+def _restore_begins(view: ClusterView, plans: Mapping[str, PhasePlan]) -> bool:
+    """Return whether a restore begins in this pass. The gate knows of it only from the next one on."""
+    stopping_all = (action for plan in plans.values() for action in plan.actions if action.type.stops is Stops.CLUSTER)
+    return not view.restoring and any(_can_run(view, action) for action in stopping_all)
+
+
+def _with_budget_wait(view: ClusterView, action: Action, budget: Budget) -> Action:
+    """Return the action, with a wait if `spec.rollout.maxUnavailable` has no room for its host."""
+    purpose = slot_of(view, action) if _is_about_to_start(view, action) else None
+    wait = budget.reason_to_wait(view.hosts[action.disrupted_host], purpose) if purpose else None
+    return action if wait is None else replace(action, waiting_for=wait, waiting_on=wait.awaited.host)
 
 
 def _is_about_to_start(view: ClusterView, action: Action) -> bool:
@@ -135,7 +151,7 @@ def _with_control_plane_wait(view: ClusterView, action: Action, starting: Sequen
     """Return the action, with a wait if the control plane cannot spare what it stops."""
     if action.type.stops not in _CHECKS or not _is_about_to_start(view, action):
         return action
-    host = view.hosts.get(_disrupted_host(action))
+    host = view.hosts.get(action.disrupted_host)
     if host is None:
         return action
     if action.job and running_job(host, action.job):
@@ -221,7 +237,7 @@ def _no_other_host_stops(request: _Request) -> Wait | None:
     """
     view = request.view
     for action in (*view.running.values(), *request.starting):
-        disrupted = _disrupted_host(action)
+        disrupted = action.disrupted_host
         if _takes_the_turn(view, action) and disrupted != request.host.name:
             text = f"{disrupted} to finish its step: {action.title}"
             return waits.for_step(text, action.phase, action.host, action.type.name)
@@ -365,19 +381,12 @@ _BEFORE_AN_UPDATE: _Checks = (_all_members_are_healthy, _all_api_servers_answer,
 
 
 # --- what the checks observe ------------------------------------------------------------------------------------------
-def _disrupted_host(action: Action) -> str:
-    """Return the name of the host that the action disrupts."""
-    if action.type.stops is Stops.MEMBER and action.subject:
-        return action.subject  # a member is removed by a job on another host
-    return action.host
-
-
 def _takes_the_turn(view: ClusterView, action: Action) -> bool:
     """Return whether no other control-plane host may be stopped while this action runs."""
     is_exclusive = action.type.stops in _EXCLUSIVE_STOPS or action.job in (JOIN_JOB, ETCD_JOB)
     if not is_exclusive:
         return False
-    host = view.hosts.get(_disrupted_host(action))
+    host = view.hosts.get(action.disrupted_host)
     return host is not None and host.was_control_plane
 
 

@@ -6,8 +6,7 @@ the gates is never held again, because its own drain may be what closes them.
 
 from collections.abc import Mapping, Sequence
 
-from sealcluster.api.conditions import Reason
-from sealcluster.core.drains import Cordon, Purpose, drain_of, drained_for
+from sealcluster.core.drains import Cordon, Purpose, drain_of, drained_for, is_drain_blocked
 from sealcluster.core.gates import GateWait
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action, PhasePlan
@@ -63,13 +62,7 @@ def _has_passed_gates(view: ClusterView, host: HostView) -> bool:
         return False
     if drained_for(host.entry) is Purpose.UPDATE:
         return True
-    if drain_of(view, host).cordon is Cordon.OURS:
-        return True
-    if not node.unschedulable:
-        return False
-    # Somebody else has cordoned the Node, so only a blocked drain shows that ours has begun.
-    problems = (failure.problem for failure in view.failures.values())
-    return any(problem.reason is Reason.DRAIN_BLOCKED and problem.host == host.name for problem in problems)
+    return drain_of(view, host).cordon is Cordon.OURS or is_drain_blocked(view, host)
 
 
 def _other_host_in_progress(view: ClusterView, besides: str, starting: Sequence[Action]) -> HostView | None:

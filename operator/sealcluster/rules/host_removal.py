@@ -20,9 +20,14 @@ from sealcluster.core.unknown import UNKNOWN, Answer, Unknown
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.commands import loss_command, offer, removal_commands
 from sealcluster.rules.missing_data import lacks_journal, remedy_for_missing_data
+from sealcluster.rules.replacements import makes_room
 
 REMOVE_MEMBER = ActionType(
-    "remove-member", "remove the etcd member of {subject}", Stops.MEMBER, permit=CLUSTER_WORK.also_during(Activity.REMOVAL)
+    "remove-member",
+    "remove the etcd member of {subject}",
+    Stops.MEMBER,
+    permit=CLUSTER_WORK.also_during(Activity.REMOVAL),
+    needs_drain=True,
 )
 
 CLEAN_JOB = "clean"
@@ -61,12 +66,19 @@ def with_host_removed(view: ClusterView, state: StateRecord, name: str) -> State
 
 
 def _with_removal_counted(view: ClusterView, state: StateRecord, host: HostView) -> StateRecord:
-    """Return the state record with this machine among the removals of `spec.rollout.removalPeriod`, and without older ones."""
+    """Return the state record with this machine among the removals of `spec.rollout.removalPeriod`, and without older ones.
+
+    A machine that joins again is listed until it is back, whatever the period, because it counts as unavailable.
+    """
+    unjoined = {other.facts.machine_id for other in view.desired if other.facts is not None and not view.joined(other)}
     period = removal_period(view.spec)
-    recent = {machine: removed for machine, removed in state.removed_machines.items() if view.now - removed.time < period}
+    recent = {
+        machine: removed for machine, removed in state.removed_machines.items() if view.now - removed.time < period or machine in unjoined
+    }
     leaves_for_an_edit = host.spec is None or host.is_control_plane != host.was_control_plane
     counts = period > 0 and leaves_for_an_edit and not acknowledged_lost(view, host)
-    if counts and host.entry is not None:
+    comes_back = makes_room(view, host) and not out_of_reach(host)
+    if (counts or comes_back) and host.entry is not None:
         recent[host.entry.machine_id] = RemovedMachine(view.now, host.was_control_plane)
     return replace(state, removed_machines=recent)
 

@@ -115,7 +115,7 @@ def _earlier_removals(state: StateRecord, before: SealClusterSpec, spec: SealClu
     roles = ((entry, "control-plane" in entry.roles) for entry in state.inventory.values())
     under_way = {entry.machine_id: control_plane for entry, control_plane in roles if (entry.name, control_plane) not in listed}
     if not period:
-        return {machine: False for machine, control_plane in under_way.items() if not control_plane}
+        return under_way
     recent = {machine: removed.control_plane for machine, removed in state.removed_machines.items() if now - removed.time < period}
     return recent | under_way
 

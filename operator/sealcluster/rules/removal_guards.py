@@ -15,10 +15,12 @@ from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.distribute_registry import REGISTRY_JOB, TREE_JOB, tree_ready
 from sealcluster.rules.distribute_rootfs import registry_serves
+from sealcluster.rules.drains import is_out_of_service, serves_nothing
 from sealcluster.rules.hosts_file import entries_known, hosts_file_written
 from sealcluster.rules.kept_images import KEEP_JOB, is_getting_copy
 from sealcluster.rules.kubernetes_versions import next_intermediate
 from sealcluster.rules.load_balancer import EXTERNAL, balancer, balancer_answers, balancer_known, balancer_written
+from sealcluster.rules.replacements import arrivals, makes_room
 
 ETCD_BROKEN = 60.0
 """The seconds without a healthy etcd member after which a host counts as broken. A restart takes less."""
@@ -32,16 +34,45 @@ class Guard(NamedTuple):
 
 
 def replacement_guard(view: ClusterView, host: HostView) -> Guard | None:
-    """Return the guard that keeps a healthy control-plane host until the new ones have joined, or None.
+    """Return the guard that keeps a healthy host until the new hosts of the spec have taken its place, or None."""
+    if not view.initialized or host.entry is None:
+        return None
+    if not host.was_control_plane:
+        return _new_hosts_guard(view, host)
+    is_broken = host.etcd_down_for >= ETCD_BROKEN or host.lost_data is not None
+    if is_broken:  # it is no use to the cluster, and may even keep the new ones from joining
+        return None
+    return _new_members_guard(view, host) or _new_hosts_guard(view, host)
+
+
+def _new_hosts_guard(view: ClusterView, host: HostView) -> Guard | None:
+    """Return the guard that keeps a host's pods until the new hosts have Ready Nodes, or None.
+
+    First the hosts join that need nothing of the others. Then those leave that must make room, and last those that do not come back.
+    """
+    assert host.entry is not None
+    if host.entry.has_begun_to_leave or serves_nothing(view, host):
+        return None
+    joining, starting, successors = arrivals(view)
+    if joining:
+        return Guard(waits.join(view.hosts[joining[0]]), joining[0])
+    if starting and view.has_ready_node(host):  # without a pod network, no Node is Ready
+        return Guard(waits.node(starting[0]), starting[0])
+    if is_out_of_service(view, host):  # it has a slot, which the others need
+        return None
+    if makes_room(view, host):
+        outdated = "" if host.was_control_plane else view.updates.outdated_control_plane  # no worker joins before that update
+        return Guard(waits.update(outdated), outdated) if outdated else None
+    return next((Guard(waits.join(view.hosts[new]), former) for former, new in successors.items()), None)
+
+
+def _new_members_guard(view: ClusterView, host: HostView) -> Guard | None:
+    """Return the guard that keeps a control-plane host until the new ones have joined, or None.
 
     This way, replacing a host leaves no gap in the control plane. Hosts that get new names go one at a time: each has
     joined again before the next one leaves.
     """
-    if not host.was_control_plane or not view.initialized or host.entry is None:
-        return None
-    is_broken = host.etcd_down_for >= ETCD_BROKEN or host.lost_data is not None
-    if is_broken:  # it is no use to the cluster, and may even keep the new ones from joining
-        return None
+    assert host.entry is not None
     for other in view.hosts.values():
         if other.spec is None or not other.is_control_plane or other.name == host.name:
             continue

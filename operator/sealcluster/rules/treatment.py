@@ -10,12 +10,12 @@ from dataclasses import replace
 from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
 from sealcluster.core.digest import digest
-from sealcluster.core.drains import Purpose, drain_of
+from sealcluster.core.drains import Cordon, Purpose, drain_of
 from sealcluster.core.host_view import BOOT_TIME, HostView
 from sealcluster.core.next_boot import NextBoot
 from sealcluster.core.objects import short_list
 from sealcluster.core.permits import UPKEEP
-from sealcluster.core.plan import Action, ActionType, Problem, Stops
+from sealcluster.core.plan import Action, ActionType, Problem, Stops, action_key
 from sealcluster.core.symptoms import ONLY_RESTARTED, REPAIRABLE, RUNTIME, Part, Symptom
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Kind
@@ -25,6 +25,7 @@ from sealcluster.rules.diagnosis import own_symptoms
 from sealcluster.rules.disruption import reason_to_keep_quorum
 from sealcluster.rules.names import running_job
 from sealcluster.rules.power.repair import REPAIR_LASTS
+from sealcluster.rules.repair_drain import other_nodes
 from sealcluster.rules.repair_evidence import CONFIRMED, Blamed, blamed_state, doubts, is_confirmed, reaches_a_registry
 from sealcluster.rules.repair_halt import are_too_many, is_automatic, reason_to_halt
 
@@ -152,8 +153,9 @@ def _interruption(view: ClusterView, host: HostView, symptom: Symptom, sick: lis
         return step
     if other := next((each.name for each in view.desired if each.name != host.name and _is_interrupted(view, each)), ""):
         return _waiting(host, symptom, f"{other} to boot")
-    if view.has_ready_node(host) and not is_drained(view, host):
-        return Action(PHASE, DRAIN, host.name, subject=step.name, why=symptom.text, gated=True)
+    if view.has_ready_node(host) and _may_have_pods(view, host, step):
+        retried = action_key(PHASE, host.name, step)
+        return Action(PHASE, DRAIN, host.name, subject=step.name, why=symptom.text, gated=True, takes_slot=Purpose.REPAIR, undoes=retried)
     # Kubernetes moves the pods of a Node that stays NotReady, but not those of one that returns Ready and starts none.
     may_strand_pods = view.cluster.reachable and not view.has_ready_node(host) and not is_asked(view, host)
     if may_strand_pods and _age(view, host, EVICTION) >= DRAIN_LASTS:
@@ -198,7 +200,16 @@ def _earned_step(view: ClusterView, host: HostView, symptom: Symptom, sick: list
     return _needs_person(host, symptom, why, repair_command(view, host.name))
 
 
-def is_drained(view: ClusterView, host: HostView) -> bool:
+def _may_have_pods(view: ClusterView, host: HostView, step: ActionType) -> bool:
+    """Return True if the step needs a drain first: there was none, or the Node was uncordoned since."""
+    if not has_recent_drain(view, host):
+        return True
+    if view.backing_off(action_key(PHASE, host.name, step)):  # it takes pods until the next try
+        return False
+    return drain_of(view, host).cordon in (Cordon.NONE, Cordon.STALE_MARK) and bool(other_nodes(view, host))
+
+
+def has_recent_drain(view: ClusterView, host: HostView) -> bool:
     """Return True if the host's drain for the next step has ended, and is recent enough."""
     return _age(view, host, DRAIN.name) < min(DRAIN_LASTS, _age(view, host, BOOTED.name))
 

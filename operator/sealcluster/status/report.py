@@ -367,7 +367,8 @@ def _stands_still(action: Action, stuck: AbstractSet[str]) -> bool:
     """True for an action that waits, unless it only waits for hosts that go on by themselves."""
     if action.waiting_for == PORT_TEST:
         return False
-    return bool(action.waiting_for) and (not action.watch or not stuck.isdisjoint(action.watch))
+    awaited = (*action.watch, action.waiting_on) if action.waiting_on else action.watch
+    return bool(action.waiting_for) and (not action.watch or not stuck.isdisjoint(awaited))
 
 
 def _only_down(view: ClusterView, problem: Problem) -> bool:

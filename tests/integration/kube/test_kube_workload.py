@@ -283,6 +283,21 @@ async def test_labels_taints_and_cordon(workload: KubeWorkload, client: KubeClie
     assert (facts.taints, facts.unschedulable) == ((("somebody.example/gpu", "", "NoSchedule"),), False)
 
 
+async def test_a_cordon_that_follows_ours_is_somebody_elses(
+    workload: KubeWorkload, client: KubeClient, node: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await workload.set_unschedulable("w1", True)
+    assert (await workload.facts()).nodes["w1"].cordoned
+    with monkeypatch.context() as patched:
+        patched.setattr("sealcluster.kube.client.FIELD_MANAGER", "kubectl")
+        for value in (None, True):
+            await client.patch(NODES, "w1", {"spec": {"unschedulable": value}})
+    assert not (await workload.facts()).nodes["w1"].cordoned
+    await workload.set_unschedulable("w1", False)
+    facts = (await workload.facts()).nodes["w1"]
+    assert (facts.unschedulable, facts.has_cordon_mark) == (True, False)
+
+
 async def test_writers_of_the_same_node_do_not_lose_each_others_changes(workload: KubeWorkload, node: dict[str, Any]) -> None:
     await asyncio.gather(*(workload.patch_node("w1", {f"l{n}": "x"}, None) for n in range(3)))
     assert {f"l{n}" for n in range(3)} <= set((await workload.facts()).nodes["w1"].labels)

@@ -57,6 +57,21 @@ SAFEGUARDS = {
         "1+1 plain outside-operator 2 bmcs,dead-power-supply,maintenance",
         "w1 gets the power order On during its maintenance",
     ),
+    "all work shares maxUnavailable": Safeguard(
+        {"rules.drains.Budget.reason_to_wait": nothing},
+        "1+2 plain outside-operator 5 change-roles",
+        "leaves the usable Nodes",
+    ),
+    "new hosts join first": Safeguard(
+        {"rules.removal_guards._new_hosts_guard": nothing},
+        "1+2 plain outside-operator 3 swap-hosts",
+        "is drained for its removal before",
+    ),
+    "an uncordoned Node is drained again": Safeguard(
+        {"phases.steps.drains.repeats_drain": nothing},
+        "1+2 plain outside-operator 1 cordons,upgrade",
+        "its Node has taken pods again",
+    ),
     "kube-proxy is restarted": Safeguard(
         {"phases.rollout.is_restart_due": nothing},
         "1+1 plain outside-operator 1 bmcs,power-off,proxy-setting",

@@ -109,6 +109,7 @@ def test_a_host_that_comes_back_and_waits_for_its_update_keeps_no_other_from_mai
         await sim.apply(cluster("m1", "w1", "w2", aside=["w1"]))
         sim.submit(upgraded(cluster("m1", "w1", "w2", aside=["w2"])))
         await sim.until(lambda r: "w2" in cordoned(sim) and not r.running)
+        assert cordoned(sim) == {"w2"}
         await sim.apply(upgraded(cluster("m1", "w1", "w2")))
         assert cordoned(sim) == set()
 

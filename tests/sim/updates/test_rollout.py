@@ -295,7 +295,7 @@ def test_the_next_update_begins_as_soon_as_etcd_has_restarted_with_the_new_kubel
         push(sim, "v1.35.2")
         await sim.settled()
         await sim.apply(cluster("m1", "m2", "m3", "w1", images=images("v1.35.2")))
-        pauses = [after[2] - before[2] for before, after in itertools.pairwise(times) if after[1]]
+        pauses = [after[2] - before[2] for before, after in itertools.pairwise(times) if after[1] and not before[1]]
         assert len(pauses) == 2
         assert max(pauses) < 20, "an observation of every host is due only after 50 seconds"
 

@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
-from simulator.day_two.operations import planned_work
 from sealcluster.api.remedies import ManagedBy
 from simulator.day_two.administrator import Administrator
-from simulator.day_two.operations import applications, disks, drift, faults, hosts, inputs, power, records, requests, updates
+from simulator.day_two.operations import applications, disks, drift, faults, hosts, inputs, planned_work, power, records, requests, updates
 from simulator.day_two.scenario import Cluster, Origin
 
 _WITH_IMAGES = (Origin.PLAIN, Origin.FLANNEL, Origin.BUILT_IN)

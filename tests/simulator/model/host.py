@@ -11,7 +11,6 @@ from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
 
-from simulator.model import cordons
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import Fenced, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts, JournalEntry
@@ -31,7 +30,7 @@ from sealcluster.rules.etcd.snapshots import TIMER_JOB
 from sealcluster.rules.host_removal import COMPARE_JOB
 from simulator.clock import VirtualClock
 from simulator.fake_store import content_of
-from simulator.model import data_disks, foreign, helm, login, observe
+from simulator.model import cordons, data_disks, foreign, helm, login, observe
 from simulator.model.content_ops import unpack
 from simulator.model.execution import Execution, Failed
 from simulator.model.interpreter import carry_out

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from simulator.clock import true_time
 from sealcluster.core.facts import DeprecatedApi, ServingRequest
 from sealcluster.core.objects import ObjectId
+from simulator.clock import true_time
 from simulator.model.etcd import EtcdCluster
 from simulator.model.kube_proxy import ProxyDaemonSet
 from simulator.model.objects import StoredObject

@@ -5,8 +5,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 
-from simulator.model import cordons
-from sealcluster.kube.nodes import cordon_patch, is_our_cordon
 from sealcluster.api.conditions import Reason
 from sealcluster.core.authorities import in_use
 from sealcluster.core.deliveries import NamedImages, references_in
@@ -17,7 +15,8 @@ from sealcluster.core.objects import Object, ObjectId, PodProblem
 from sealcluster.core.observed_cluster import ARCH_LABEL
 from sealcluster.core.ports import PKI, ApiServer, DrainPods
 from sealcluster.core.ports.workload import OFF_FOR_GOOD, OFF_FOR_NOW, OUT_OF_SERVICE, Remains
-from simulator.model import lost_nodes
+from sealcluster.kube.nodes import cordon_patch, is_our_cordon
+from simulator.model import cordons, lost_nodes
 from simulator.model.etcd import NO_SPACE, WRITES_PER_SECOND
 from simulator.model.kube import ModelKube, ModelNode
 from simulator.model.machine import Machine
@@ -387,6 +386,7 @@ def _facts(node: ModelNode) -> NodeFacts:
         addresses=node.addresses,
         unschedulable=node.unschedulable,
         cordoned=node.unschedulable and is_our_cordon(cordons.as_object(node)),
+        has_cordon_mark=node.has_cordon_mark,
         labels={ARCH_LABEL: node.arch, **node.labels},
         taints=node.taints,
         our_labels=node.our_labels,

@@ -20,7 +20,7 @@ from sealcluster.phases import PHASES, TEARDOWN, Phase
 PACKAGE = Path(phases.__file__).parents[1]
 TABLE = ROOT / "tests/golden/permits.txt"
 LEGEND = """\
-Which action may start during which activity, and which inputs it needs. UPDATE_GOLDEN=1 writes this file.
+Which action may start during which activity, and which inputs it needs, or an earlier drain. UPDATE_GOLDEN=1 writes this file.
 + it runs   . it waits   ~ it is postponed, and Ready does not wait for it   * its phase may choose another permit for single actions
 """
 
@@ -48,6 +48,7 @@ def table():
             permit = kind.permit or phase.permit
             cells = " ".join(cell(permit, activity) for activity in Activity)
             needs = " ".join(each.name.lower() for each in Input if each in permit.needs)
+            needs += " drain" if kind.needs_drain else ""
             rows.add(f"{f'{phase.name}/{kind.name}{mark}':52}{cells}  {needs}".rstrip())
         lines += sorted(rows)
     return "\n".join(lines) + "\n"

@@ -5,7 +5,19 @@ from typing import Any
 
 import pytest
 
-from sealcluster.kube.nodes import LABELS_ANNOTATION, TAINTS_ANNOTATION, Taint, dns_ready, node_facts, node_patch, unsettled_pods
+from sealcluster.kube.client import FIELD_MANAGER
+from sealcluster.kube.nodes import (
+    CORDONED_ANNOTATION,
+    LABELS_ANNOTATION,
+    TAINTS_ANNOTATION,
+    Taint,
+    cordon_patch,
+    dns_ready,
+    node_facts,
+    node_patch,
+    unsettled_pods,
+)
+from tables import table
 
 NOT_READY = {"key": "node.kubernetes.io/not-ready", "effect": "NoExecute", "timeAdded": "2026-01-01T00:00:00Z"}
 CONTROL_PLANE = {"key": "node-role.kubernetes.io/control-plane", "effect": "NoSchedule"}
@@ -123,3 +135,28 @@ def test_outdated_pods_count_only_if_the_controller_replaces_them(strategy, unse
 def test_a_node_that_is_not_ready_keeps_its_own_words(status, kept):
     condition = {"type": "Ready", "status": status, "message": "PLEG is not healthy\x1b[2J"}
     assert node_facts({"metadata": {"name": "w1", "uid": "1"}, "status": {"conditions": [condition]}}).why_unready == kept
+
+
+CORDON = {"metadata": {"resourceVersion": "7", "annotations": {CORDONED_ANNOTATION: "true"}}, "spec": {"unschedulable": True}}
+UNMARK = {"metadata": {"resourceVersion": "7", "annotations": {CORDONED_ANNOTATION: None}}}
+UNCORDON = {**UNMARK, "spec": {"unschedulable": None}}
+
+
+@table(
+    "unschedulable, marked, managers, patches",
+    {
+        "in service": (False, False, [], [CORDON, {}]),
+        "our cordon": (True, True, [FIELD_MANAGER], [{}, UNCORDON]),
+        "ours, and the field managers were reset": (True, True, [], [{}, UNCORDON]),
+        "no annotation": (True, False, [], [{}, {}]),
+        "uncordoned by a person": (False, True, [], [CORDON, UNMARK]),
+        "and cordoned again": (True, True, ["kubectl"], [UNMARK, UNMARK]),
+    },
+)
+def test_only_our_own_cordon_is_ended(unschedulable, marked, managers, patches):
+    found = node() | {"spec": {"unschedulable": unschedulable}}
+    entries = [{"manager": name, "fieldsV1": {"f:spec": {"f:unschedulable": {}}}} for name in managers]
+    found["metadata"]["managedFields"] = [{"manager": "kubelet", "fieldsV1": {"f:status": {}}}, *entries]
+    found["metadata"]["annotations"] = {CORDONED_ANNOTATION: "true"} if marked else {}
+    assert [cordon_patch(found, unschedulable=value) for value in (True, False)] == patches
+    assert (node_facts(found).cordoned, node_facts(found).has_cordon_mark) == (UNCORDON in patches, marked)

@@ -5,12 +5,17 @@ from dataclasses import replace
 import pytest
 
 from sealcluster.core.facts import JobFacts
+from sealcluster.core.journal_steps import JOIN_JOB
+from sealcluster.core.paths import ETCD_MANIFEST
 from sealcluster.core.plan import Action, ActionType, Failure, PhasePlan, Problem, Stops
-from sealcluster.core.state import MAINTENANCE
+from sealcluster.core.state import MAINTENANCE, Outage, Step
+from sealcluster.core.symptoms import KUBELET, Part
 from sealcluster.phases import certificates, rollout
-from sealcluster.rules.disruption import admit, reason_not_to_disrupt
-from sealcluster.rules.drains import unavailable_hosts
+from sealcluster.rules.disruption import admit, is_stopping, reason_not_to_disrupt, reason_to_keep_quorum, third_member
+from tables import table
+from unit.core import situations as s
 from unit.core import views
+from unit.core.drain_situations import sick
 from unit.core.views import running_view
 
 UPGRADE = Action("rollout", rollout.UPGRADE, "m2")
@@ -144,6 +149,88 @@ def test_a_new_operator_attaches_to_a_job_whatever_has_failed_since():
     assert waits(view, Action("rollout", rollout.TASK, "m1", job="os-task")) == [GO]
 
 
-@pytest.mark.parametrize(("name", "seconds", "counted"), [("m2", 0, ["m2"]), ("m2", 60, ["m2"]), ("m2", 7200, []), ("m3", 60, [])])
-def test_a_joined_host_that_is_about_to_reboot_is_unavailable(name, seconds, counted):
-    assert list(unavailable_hosts(going_down(name, seconds, two_members_and_a_new_host()))) == counted
+NEW_MEMBER = s.treatment("m1", member="1")
+STARTS_NONE = "m1 to start containers again"
+TWO_VOTERS = [s.unclaimed("m3"), s.etcd("m1 m2", members=s.member_list("m1 m2"))]
+ONE_VOTER = [s.unclaimed("m2 m3"), s.etcd("m1", members=s.member_list("m1"))]
+BEGINS = {"begins": True}
+
+
+@table(
+    "changes, stops, how, wait",
+    {
+        "its pods are aside": (NEW_MEMBER, Stops.ETCD, {}, "the new etcd member on m1"),
+        "they are back": ([NEW_MEMBER, s.facts("m1", manifests={ETCD_MANIFEST: "d"})], Stops.ETCD, {}, GO),
+        "the replacement itself": (NEW_MEMBER, Stops.MEMBER, {}, GO),
+        "its power": (NEW_MEMBER, Stops.POWER, {}, GO),
+        "its move": ([NEW_MEMBER, s.entry("m1", moved_from="10.0.9.1")], Stops.ETCD, {}, GO),
+        "another member is replaced": (s.treatment("m2", member="2"), Stops.MEMBER, {}, "the new etcd member on m2"),
+        "and its own is down": ([s.treatment("m2", member="2"), s.no_quorum("m1")], Stops.MEMBER, {}, GO),
+        "no cluster yet": ([NEW_MEMBER, s.NOT_CREATED], Stops.ETCD, {}, GO),
+        "it starts no container": (sick("m1"), Stops.API_SERVER, {"urgent": True}, STARTS_NONE),
+        "it recovers": (s.treatment("m1", cause=KUBELET), Stops.CONTROLLERS, {}, STARTS_NONE),
+        "another symptom": (sick("m1", Part.PROXY), Stops.API_SERVER, {}, GO),
+        "its API server is down anyway": ([sick("m1"), s.serving("m2 m3")], Stops.API_SERVER, {}, GO),
+        "a reboot may repair it": (sick("m1"), Stops.ETCD, {}, GO),
+        "urgent controllers": (s.under_way(UPGRADE), Stops.CONTROLLERS, {"urgent": True}, GO),
+        "its own action": (s.under_way(replace(UPGRADE, host="m1")), Stops.ETCD, {}, GO),
+        "a worker's action": (s.under_way(replace(UPGRADE, host="w1")), Stops.ETCD, {}, GO),
+        "a join": (s.under_way(views.action("join", host="m2", job=JOIN_JOB)), Stops.ETCD, {}, "m2 to finish"),
+        "only m2's member is down": (s.no_quorum("m2"), Stops.CONTROLLERS, {}, "the etcd member on m2"),
+        "a learner": (s.etcd("m1 m2 m3", members=s.member_list("m1 m2", "m3")), Stops.ETCD, BEGINS, ETCD_3),
+        "new members first": (ONE_VOTER, Stops.ETCD, BEGINS, "m2 to join"),
+        "they wait for its upgrade": ([s.INSTALLED, ONE_VOTER, s.outdated("m1")], Stops.ETCD, BEGINS, GO),
+        "they replace it": ([ONE_VOTER, s.removed("m1")], Stops.ETCD, BEGINS, GO),
+        "power beside a maintenance": (s.in_maintenance("m2"), Stops.POWER, {}, "end the maintenance of m2 first"),
+        "power beside an upgrade": (s.under_way(UPGRADE), Stops.POWER, {}, UPGRADES),
+    },
+)
+def test_each_further_guard_decides_alone(changes, stops, how, wait):
+    assert reason_not_to_disrupt(*s.on("m1", changes), stops, **how) == (wait and s.Says(wait))
+
+
+@table(
+    "changes, expected",
+    {
+        "a repair reboots it": (s.treatment("m2", boot_id="boot"), True),
+        "its power is cut": (s.outage("m2", Outage("off", Step.BOOT)), True),
+        "it is seen to be off": ([s.outage("m2", Outage("off", Step.BOOT)), s.unreachable("m2")], False),
+        "it boots in its update": ([s.entry("m2", drained="boot"), s.unreachable("m2")], True),
+        "it was dropped since": ([s.entry("m2", drained="boot"), s.unreachable("m2"), s.removed("m2")], False),
+        "a person reboots it": (s.facts("m2", shutting_down=True), False),
+    },
+)
+def test_whether_our_work_is_stopping_a_host(changes, expected):
+    assert is_stopping(*s.on("m2", changes)) is expected
+
+
+OTHER_VERSION = [s.outdated("m1"), s.api(kubeadm_version=s.OLDER)]
+
+
+@table(
+    "changes, joins_first",
+    {
+        "it can join": ([], True),
+        "a member leaves": (s.removed("m2"), False),
+        "it is in maintenance": (s.in_maintenance("m3"), False),
+        "its join fails": (s.failed("join/m3/join", 2), False),
+        "it is silent": (s.unreachable("m3"), True),
+        "kubeadm has the new version": (s.outdated("m1"), True),
+        "kubeadm has the old one": (OTHER_VERSION, False),
+        "and a member was lost": ([OTHER_VERSION, s.given_up("m4")], True),
+        "a rollback": (s.runs_version("m1", s.NEWER), False),
+    },
+)
+def test_whether_two_members_wait_for_a_third(changes, joins_first):
+    assert (third_member(s.cluster(s.INSTALLED, TWO_VOTERS, changes)) is not None) is joins_first
+
+
+@table("name, wait", {"a member": ("m1", s.Says(FEW)), "a worker": ("w1", GO)})
+def test_only_a_member_stays_on_for_the_quorum(name, wait):
+    assert reason_to_keep_quorum(*s.on(name, s.no_quorum("m2 m3"))) == wait
+
+
+def test_no_update_starts_in_the_pass_in_which_a_restore_does():
+    restore = Action("restore", ActionType("stop", "stop", Stops.CLUSTER))
+    assert waits(running_view(), UPGRADE, restore) == ["the restore of etcd to end", GO]
+    assert waits(running_view(), UPGRADE, replace(restore, waiting_for="a snapshot"))[0] == GO

@@ -71,7 +71,7 @@ FOR_A_DAY = policy("Large", "24h")
         "the control plane shrinks": (removed("m3"), "m3"),
         "one of its hosts becomes a worker": (host_spec("m3", roles=["worker"]), "m3"),
         "one of its hosts is replaced": (renamed("m3", "m4"), None),
-        "the next one while that is under way": ([renamed("m3", "m4"), accepted, renamed("m2", "m5")], None),
+        "the next one while that is under way": ([renamed("m3", "m4"), accepted, renamed("m2", "m5")], "m2"),
         "the same within a period": ([FOR_A_DAY, renamed("m3", "m4"), accepted, renamed("m2", "m5")], "m2"),
         "the successor is dropped": ([renamed("m3", "m4"), removed("w1"), accepted, removed("m4")], "m3"),
         "the same once its removal has begun": ([renamed("m3", "m4"), accepted, entry("m3", leaving=True), removed("m4")], None),

@@ -6,7 +6,21 @@ import pytest
 
 from sealcluster.core.facts import ClusterFacts, NodeFacts
 from sealcluster.core.host_view import HostView
-from sealcluster.rules.repair_drain import public_images, reasons_to_stay
+from sealcluster.core.paths import OPERATOR_NAMESPACE
+from sealcluster.rules.repair_drain import has_started, other_nodes, public_images, reasons_to_stay
+from tables import table
+from unit.core.drain_situations import by_person, sick
+from unit.core.situations import (
+    Says,
+    api,
+    in_maintenance,
+    names_of,
+    no_node,
+    node,
+    on,
+    sized,
+    spec,
+)
 
 TAINT = ("gpu", "yes", "NoSchedule")
 
@@ -81,3 +95,46 @@ def can_move(candidate, other, volumes=(), failing_dns=()):
 def test_images_behind_a_pull_secret_are_not_pulled():
     private = pod(containers=[{"image": "private:1"}], imagePullSecrets=[{"name": "key"}])
     assert public_images([private, pod(initContainers=[{"image": "init:1"}])]) == ("init:1", "web:1")
+
+
+@table(
+    "changes, names",
+    {
+        "all is well": ([], "m1 w2"),
+        "pods are refused": (api(pod_refusal="no"), ""),
+        "no scheduler": (api(stale_leases=("kube-scheduler",)), ""),
+        "busy": (in_maintenance("w2"), "m1"),
+        "sick": ([sick("w2"), node("w2", ready=True)], "m1"),
+        "not Ready": (node("w2", ready=False), "m1"),
+        "no Node": (no_node("w2"), "m1"),
+        "cordoned": (by_person("w2"), "m1"),
+    },
+)
+def test_on_which_other_nodes_a_pod_could_start(changes, names):
+    assert names_of(other_nodes(*on("w1", sized(1, 2), changes))) == names
+
+
+SCRATCH = pod(volumes=[{"emptyDir": {}}])
+
+
+@table(
+    "candidate, metadata, drain, why",
+    {
+        "a bare pod": (pod(), {"ownerReferences": [{}]}, {}, "no controller"),
+        "by force": (pod(), {"ownerReferences": []}, {"force": True}, None),
+        "a local image": (pod(containers=[{"image": "web:1", "imagePullPolicy": "Never"}]), {}, {}, "no other host would pull"),
+        "an emptyDir": (SCRATCH, {}, {"deleteEmptyDirData": False}, "emptyDir"),
+        "that may go": (SCRATCH, {}, {"deleteEmptyDirData": True}, None),
+        "the operator's cache": (SCRATCH, {"namespace": OPERATOR_NAMESPACE}, {"deleteEmptyDirData": False}, None),
+        "a device": (mounting("CharDevice"), {}, {}, None),
+        "a hostPath that is not mounted": (mounting("", name="other"), {}, {}, None),
+        "a selector": (pod(nodeSelector={"gpu": "yes"}), {}, {}, "can start on no other host"),
+    },
+)
+def test_why_a_pod_stays(candidate, metadata, drain, why):
+    candidate = candidate | {"metadata": candidate["metadata"] | metadata}
+    assert reasons_to_stay(*on("w1", spec(rollout={"drain": drain})), [candidate], []).get("1") == (why and Says(why))
+
+
+def test_only_a_pending_pod_has_not_started():
+    assert [has_started({"status": {"phase": phase}}) for phase in ("Pending", "Running")] == [False, True]

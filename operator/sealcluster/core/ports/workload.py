@@ -41,6 +41,10 @@ class DrainPods:
     """
 
     uids: frozenset[str] | None = None
+    spares_last_replicas: bool = False
+    """While True, the last Ready replica of a workload stays as long as another one is on its way."""
+    has_spared: bool = False
+    """True if the last round has left such a replica."""
 
 
 class Workload(Protocol):
@@ -83,7 +87,7 @@ class Workload(Protocol):
         """Set labels (None removes one). `taints`, if given, is the complete list of the taints that we manage."""
 
     async def set_unschedulable(self, name: str, value: bool) -> None:
-        """Cordon or uncordon the Node."""
+        """Cordon the Node, or end our cordon. That of somebody else stays."""
 
     async def unsettled_proxies(self) -> int:
         """Count the outdated pods of kube-proxy plus its unavailable ones. The sum falls while they are replaced."""

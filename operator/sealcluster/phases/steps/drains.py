@@ -11,6 +11,7 @@ from sealcluster.core.ports import DrainPods
 from sealcluster.core.state import MAINTENANCE
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
+from sealcluster.rules.drains import repeats_drain
 
 DRAIN_POLL = 1.0
 """Seconds between two attempts to evict the pods of a Node."""
@@ -18,6 +19,8 @@ DRAIN_ROUND = 40.0
 """Seconds after which a drain that has not ended fails and says why."""
 DRAIN_PAUSE = 20.0
 """Seconds until such a drain is retried (see `engine.backoff`)."""
+REPLICA_PATIENCE = 60.0
+"""Seconds for which a removal spares a workload's last Ready replica. Removals follow each other faster than pods start."""
 PROXY_START_SECONDS = 2.0
 """A pod of kube-proxy counts as available before it has read the Services, which takes up to this long."""
 PROXY_STALL_SECONDS = 30.0
@@ -40,10 +43,12 @@ async def take_out(context: Context, view: ClusterView, action: Action, purpose:
     await _record(context, host, MAINTENANCE if purpose is Purpose.MAINTENANCE else boot_id)
 
 
-async def drain_again(context: Context, view: ClusterView, host: HostView, action: Action) -> None:
-    """Evict the pods that a drained Node has taken since."""
-    await cordon(context, host)
-    await _evict(context, view, host, action)
+async def drain_again(context: Context, view: ClusterView, action: Action) -> None:
+    """Evict the pods that a drained Node has taken since, if the action needs that. Usually it only finds that there are none."""
+    if repeats_drain(view, action):
+        host = view.hosts[action.disrupted_host]
+        await cordon(context, host)
+        await _evict(context, view, host, action)
 
 
 async def cordon(context: Context, host: HostView) -> None:
@@ -53,8 +58,7 @@ async def cordon(context: Context, host: HostView) -> None:
 
 async def cordon_for_repair(context: Context, view: ClusterView, host: HostView) -> None:
     """Cordon the Node of a sick host. The record comes first, so that a new operator knows whose cordon it finds."""
-    drain = drain_of(view, host)
-    is_ours = Purpose.REPAIR in drain.purposes or drain.cordon is Cordon.NONE
+    is_ours = not drain_of(view, host).has_planned_cordon  # other work keeps its own, and a person's stays anyway
     begun = {"cordoned": is_ours, "interrupted_for": host.treatment.cause, "interrupted_at": view.now}
     await context.executor.update_state(lambda state: state.with_treatment(host.name, **begun))
     await cordon(context, host)
@@ -76,7 +80,7 @@ async def put_back(context: Context, view: ClusterView, host: HostView, purpose:
 
 
 async def uncordon(context: Context, host: HostView) -> None:
-    """End our cordon of the host's Node."""
+    """End our cordon of the host's Node, or remove the mark that is left of it."""
     await context.executor.workload.set_unschedulable(host.name, value=False)
 
 
@@ -91,13 +95,17 @@ async def _evict(context: Context, view: ClusterView, host: HostView, action: Ac
     the rounds add up to `spec.rollout.drain.timeout`. Then it is terminal, and a person is asked.
     """
     node = view.node(host)
-    if node is not None and node.ready:
+    drain = drain_of(view, host)
+    expects_pods = not drain.purposes or drain.is_reopened
+    if expects_pods and view.has_ready_node(host):
         await _await_kube_proxy(context, view)
     kubelet_is_down = node is not None and not node.ready
     settings = view.spec.rollout.drain
     pods = DrainPods()
     waited = 0.0  # counted, not compared with a clock: that may jump
+    patience = REPLICA_PATIENCE if host.leaving and action.key not in view.failures else 0.0
     while True:
+        pods.spares_last_replicas = patience > 0
         left, blocker = await context.executor.workload.evict_pods(
             host.name,
             force=settings.force,
@@ -113,7 +121,10 @@ async def _evict(context: Context, view: ClusterView, host: HostView, action: Ac
         detail = f": {blocker}" if blocker else ""
         context.progress(f"draining: {left} pods left{detail}")
         await context.clock.sleep(DRAIN_POLL)
-        waited += DRAIN_POLL
+        if pods.has_spared and not blocker:
+            patience -= DRAIN_POLL
+        else:
+            waited += DRAIN_POLL
     why = blocker or "they take long to end"
     text = f"draining {host.name}: {left} pods are left: {why}"
     error = TerminalError if _has_timed_out(view, action) else TransientError

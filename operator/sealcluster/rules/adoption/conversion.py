@@ -10,7 +10,6 @@ from dataclasses import replace
 from sealcluster.api import ACCEPT_ANNOTATION, Network, Reason
 from sealcluster.core.builtin import recipe_of
 from sealcluster.core.digest import digest
-from sealcluster.core.drains import drain_of
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.inspection import HostInspection
@@ -26,6 +25,7 @@ from sealcluster.rules import waits
 from sealcluster.rules.adoption.differences import Target
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster, report_line
 from sealcluster.rules.distribute_registry import REGISTRY_JOB, tree_ready
+from sealcluster.rules.drains import is_out_of_service
 from sealcluster.rules.environment import host_env, registry_user
 from sealcluster.rules.hosts_file import hosts_entries, hosts_file_written
 from sealcluster.rules.init_control_plane import static_files
@@ -222,12 +222,12 @@ def _load_balancer_is_ready(view: ClusterView, host: HostView) -> bool:
 
 
 def replacement_problems(view: ClusterView, phase: str) -> Iterator[Problem]:
-    """Yield a problem for each control-plane host of an adopted cluster that waits for a new machine to replace it.
+    """Yield a problem for each host of an adopted cluster that waits for a new machine to replace it.
 
     That machine joins only after the conversion, which in turn waits until the host has left.
     """
     for host in view.leaving:
-        drain_has_begun = host.entry is not None and host.entry.has_begun_to_leave and drain_of(view, host).has_planned_cordon
+        drain_has_begun = host.entry is not None and host.entry.has_begun_to_leave and is_out_of_service(view, host)
         guard = None if drain_has_begun else replacement_guard(view, host)
         if guard is None or view.node(view.hosts[guard.host]) is not None:
             continue

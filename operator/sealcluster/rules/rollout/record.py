@@ -63,6 +63,8 @@ def _without_passed_versions(view: ClusterView, state: StateRecord) -> StateReco
         return state
     if _rollout_in_progress(view):
         return state
+    if view.destination and any(view.has_ready_node(host) for host in view.leaving):
+        return state  # a host that waits for its replacement keeps its kubelet, which would be too old for the next stage
     reached = version_numbers(view.version)[:2]
     path = state.upgrade_path
     remaining = {minor: image for minor, image in path.items() if version_numbers(f"{minor}.0")[:2] > reached}

@@ -15,10 +15,10 @@ from sealcluster.rules.adoption.conversion import ready_for_conversion
 from sealcluster.rules.certificates import hosts_with_old_authorities
 from sealcluster.rules.disruption import first_obstacle, reason_not_to_disrupt
 from sealcluster.rules.distribute_registry import tree_ready
-from sealcluster.rules.drains import max_unavailable, names_in_maintenance, reason_not_to_drain, unavailable_hosts
+from sealcluster.rules.drains import Budget, max_unavailable
 from sealcluster.rules.etcd.snapshots import update_awaiting_snapshot
 from sealcluster.rules.etcd.versions import needed_patch, waiting_for_member_patch
-from sealcluster.rules.host_scripts import script_in_doubt
+from sealcluster.rules.host_scripts import due_scripts, script_in_doubt
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.kept_images import is_getting_copy
 from sealcluster.rules.kubernetes_versions import next_intermediate
@@ -27,7 +27,6 @@ from sealcluster.rules.registry_access import reason_to_await_reopening
 from sealcluster.rules.removal_guards import outdated_until_replaced
 from sealcluster.rules.rollout import flag_check
 from sealcluster.rules.rollout.approval import closed_window, missing_approval, reason_to_await_network
-from sealcluster.rules.rollout.operating_system import is_going_down
 from sealcluster.rules.rollout.progress import begins_with_drain, earlier_update_failed, spec_changed
 from sealcluster.rules.rollout.removed_apis import must_ask_api_servers
 
@@ -77,16 +76,20 @@ class UpdateQueue:
 
     @cached_property
     def drained_too_early(self) -> list[HostView]:
-        """The drained hosts whose turn has moved back because the spec changed.
+        """The drained hosts whose turn has moved back because the spec changed, or has not come at the end of their maintenance.
 
         They take pods until then, or two hosts would be unavailable.
         """
         drained = [host for host in self._queue if _is_drained_for_update(self._view, host)]
         if self._missing_approval is not None:
             return drained
-        if self._control_plane_left:
-            return [host for host in drained if not host.is_control_plane]
-        return []
+        return [host for host in drained if self._comes_later(host)]
+
+    def _comes_later(self, host: HostView) -> bool:
+        """Return True if the host waits for the update or the maintenance of a control-plane host, which needs its slot."""
+        if self._control_plane_left and not host.is_control_plane:
+            return True
+        return not host.leaving and self._wait_for_end_of_maintenance(host) is not None
 
     @cached_property
     def to_reconnect(self) -> list[HostView]:
@@ -94,7 +97,7 @@ class UpdateQueue:
 
         A restart of the kubelet makes its pods unready for a moment, so the hosts take turns.
         """
-        if self._common_wait or self._missing_approval or self._closed_window:
+        if self._common_wait or self._lacks_dns or self._missing_approval or self._closed_window:
             return []
         return self._bound_to_one_api_server[: max_unavailable(self._view)]
 
@@ -102,6 +105,7 @@ class UpdateQueue:
         """Yield each waiting host in order, with what it waits for, or with None if its update begins."""
         checks = (
             lambda _host: self._common_wait,
+            self._wait_for_dns,
             self._wait_for_other_nodes,
             partial(reason_not_to_update, self._view),
             self._wait_for_end_of_maintenance,
@@ -120,13 +124,19 @@ class UpdateQueue:
             # A drain that has begun keeps its place while it waits.
             if not waiting_for or drain_of(self._view, host).has_planned_cordon:
                 self._updating.append(host.name)
-                self._unavailable[host.name] = None
+                self._budget.take(host, Purpose.UPDATE)
             yield host, waiting_for
 
     # --- the checks, in their order: each returns what the host waits for, or None ------------------------------------
 
+    def _wait_for_dns(self, host: HostView) -> Wait | None:
+        """Return the wait for CoreDNS, unless its pods may be waiting for this host."""
+        return waits.for_health("CoreDNS") if self._lacks_dns and not _may_be_cured(self._view, host) else None
+
     def _wait_for_other_nodes(self, host: HostView) -> Wait | None:
-        """Return the wait for another host that is not healthy."""
+        """Return the wait for another host that is not healthy. Two broken hosts do not wait for each other's correction."""
+        if not self._view.has_ready_node(host) and self._view.node(host) is not None and spec_changed(self._view, host):
+            return None
         for name in self._unhealthy:
             if name != host.name:
                 return waits.node(name)
@@ -165,6 +175,9 @@ class UpdateQueue:
         """
         if not self._control_plane_left:
             return None
+        needs_control_plane = host.is_control_plane or host.name in self._view.updates.outdated
+        if not needs_control_plane and _may_be_cured(self._view, host):  # the control plane waits for its Node
+            return None
         if self._updating:
             return waits.update(self._updating[0])
         first = self._control_plane_left[0]
@@ -177,7 +190,7 @@ class UpdateQueue:
         """
         if host.leaving or drain_of(self._view, host).has_planned_cordon:
             return None
-        return reason_to_await_network(self._view)
+        return None if _may_be_cured(self._view, host) else reason_to_await_network(self._view)
 
     def _wait_for_reconnection(self, host: HostView) -> Wait | None:
         """Return the wait for a kubelet that still depends on a single API server."""
@@ -188,7 +201,7 @@ class UpdateQueue:
 
     def _wait_for_room_to_drain(self, host: HostView) -> Wait | None:
         """Return the wait for another host, if `spec.rollout.maxUnavailable` allows no further drain."""
-        return reason_not_to_drain(self._view, host, self._unavailable)
+        return self._budget.reason_to_wait(host, Purpose.UPDATE)
 
     def _wait_for_drain_forecast(self, host: HostView) -> Wait | None:
         """Return the wait for the observation of what would block the drains.
@@ -224,12 +237,15 @@ class UpdateQueue:
         for host in view.desired:
             if running_job(host, JOIN_JOB):
                 return waits.for_time(f"{host.name} to join", host.name)
-        if not view.cluster.dns_ready and not view.network.faults:  # with a fault, `_wait_for_network` decides
-            return waits.for_health("CoreDNS")
         if self.drained_too_early:
             name = self.drained_too_early[0].name
             return waits.for_step(f"{name} to take pods again", "rollout", name)
         return None
+
+    @property
+    def _lacks_dns(self) -> bool:
+        """True if CoreDNS is not ready. With a fault of the network, `_wait_for_network` decides."""
+        return not self._view.cluster.dns_ready and not self._view.network.faults
 
     @cached_property
     def _bound_to_one_api_server(self) -> list[HostView]:
@@ -264,19 +280,18 @@ class UpdateQueue:
         return unhealthy
 
     @cached_property
-    def _unavailable(self) -> dict[str, None]:
-        """The hosts that count against maxUnavailable. `choose` adds those whose turn has come.
+    def _budget(self) -> Budget:
+        """The budget, in which updates without a drain count too. `choose` adds the hosts whose turn has come."""
+        budget = Budget(self._view)
+        for host in self._begun:
+            budget.take(host, Purpose.UPDATE)
+        return budget
 
-        Waiting hosts that are cordoned count only from their turn on, because they may wait for the control plane.
-        """
-        view = self._view
-        begun = [host.name for host in self._begun]
-        leaving = [host.name for host in view.leaving if _awaits_drain_for_removal(view, host)]
-        unavailable = unavailable_hosts(view, *begun, *names_in_maintenance(view), *leaving)
-        for host in self._queue:
-            if not is_going_down(view, host):
-                unavailable.pop(host.name, None)
-        return unavailable
+
+def _may_be_cured(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host's Node is not Ready and a script is due there, which may be the correction of the one that broke it."""
+    node = view.node(host)
+    return node is not None and not node.ready and bool(due_scripts(view, host))
 
 
 def _lacks_only_flannel(view: ClusterView, host: HostView) -> bool:
@@ -287,19 +302,6 @@ def _lacks_only_flannel(view: ClusterView, host: HostView) -> bool:
     node, network = view.node(host), view.network
     has_failing_agent = network.built_in and bool(network.faults) and host.name in network.without_agent
     return has_failing_agent and node is not None and node.why_unready.startswith(NO_NETWORK)
-
-
-def _awaits_drain_for_removal(view: ClusterView, host: HostView) -> bool:
-    """Return True for a reachable worker whose removal has begun and whose Node is not empty yet.
-
-    A leaving control-plane host does not count, because it may still wait for updates.
-    """
-    removal_has_begun = host.entry is not None and host.entry.has_begun_to_leave
-    if not removal_has_begun or host.was_control_plane:
-        return False
-    if host.facts is None or view.node(host) is None:
-        return False
-    return Purpose.REMOVAL not in drain_of(view, host).purposes
 
 
 def reason_to_await_registry(view: ClusterView) -> Wait | None:
@@ -395,10 +397,6 @@ def _is_drained_for_update(view: ClusterView, host: HostView) -> bool:
     """Return True if the host is drained or being drained for an update, although it could take pods."""
     node = view.node(host)
     if node is None or not node.ready:
-        return False
-    # A host that is back from maintenance stays drained until its update, unless the gates of other hosts may need
-    # its pods.
-    if drained_for(host.entry) is Purpose.MAINTENANCE and not view.spec.rollout.gates:
         return False
     if drain_of(view, host).has_planned_cordon or drained_for(host.entry):
         return True

@@ -1,0 +1,65 @@
+"""One edit replaces both workers, at first with a wrong key. An application with two replicas and no PDB serves at all times."""
+
+import subprocess
+from contextlib import contextmanager
+
+import asyncssh
+import pytest
+
+from labkit.product import journal
+from labkit.traffic import ServiceClient
+from sealab.gobuild import binary
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(1500)]
+
+OLD, NEW = ["m2", "m3"], ["m4", "m5"]
+
+
+@contextmanager
+def ready_replicas(cluster):
+    """Provides a list that afterwards has the number of hello's Ready replicas in every version of its Deployment."""
+    watch = ["get", "deployment", "hello", "-n", "default", "-w", "-o", 'jsonpath=0{.status.readyReplicas}{"\\n"}']
+    with subprocess.Popen([binary("kubectl"), "--kubeconfig", cluster.kubeconfig, *watch], stdout=subprocess.PIPE, text=True) as process:
+        try:
+            counts = [int(process.stdout.readline())]
+            yield counts
+            assert process.poll() is None, "the watch has ended early"
+        finally:
+            process.kill()
+        counts += map(int, process.stdout)
+
+
+@pytest.mark.alone
+def test_a_replica_is_ready_while_one_edit_replaces_both_workers(managed):
+    here = managed(5)
+    machines = here.site.lab.machines
+    here.apply(here.site.document(["m1"], OLD))
+    here.ready()
+    cluster = here.cluster()
+    cluster.kubectl("rollout", "status", "deployment/hello", "--timeout=120s", timeout=130)
+    service = cluster.get("service", "hello")["spec"]
+    client = ServiceClient(machines["m1"], f"http://{service['clusterIP']}:{service['ports'][0]['port']}/")
+    here.secret("new-ssh", ssh_privatekey=asyncssh.generate_private_key("ssh-ed25519").export_private_key().decode())
+    replaced = here.site.document(["m1"], NEW)
+    for row in replaced["spec"]["hosts"][1:]:
+        row["ssh"] = {**row.get("ssh", {}), "credentialsSecretRef": {"name": "new-ssh"}}
+
+    def waits():
+        return {step.get("host"): step.get("waitingFor") for step in here.get()["status"].get("plan", {}).get("steps", [])}
+
+    with client, ready_replicas(cluster) as counts:
+        here.apply(replaced)
+        for name in NEW:
+            here.host_says(name, "AuthenticationFailed")
+        here.told("the old workers to wait", lambda: all(waits().get(name) == "m4 to join" for name in OLD), 60)
+        here.told("Stalled", lambda: here.condition("Stalled").get("status") == "True", 120)
+        for name in OLD:
+            assert not cluster.get("node", name)["spec"].get("unschedulable")
+            assert "clean" not in {step for _, step in journal(machines[name])}
+
+        here.secret("new-ssh", ssh_privatekey=here.site.key.read_text())
+        here.ready()
+        assert cluster.ready_nodes() == {"m1", *NEW}
+        cluster.kubectl("rollout", "status", "deployment/hello", "--timeout=120s", timeout=130)
+    assert min(counts) == 1, counts
+    assert client.lost == [], f"{client.asked} requests, {client.retries} retries"
