@@ -61,7 +61,7 @@ def key_file_to_copy(view: ClusterView, host: HostView) -> str | None:
     A person must copy the file, because SealCluster does not store these keys.
     """
     path = foreign_key_file(view.spec, view.state)
-    if not path or view.leader is None or view.leader.facts is None:
+    if view.leader is None or view.leader.facts is None:
         return None
     wanted = view.leader.facts.files.get(path)
     if wanted is None:

@@ -7,14 +7,26 @@ import pytest
 from sealcluster.core import paths
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import JournalEntry, ManagedFile, StaticPod
-from sealcluster.core.journal_steps import UPGRADE_JOB
+from sealcluster.core.journal_steps import ROOTFS_FILES_JOB, UPGRADE_JOB
+from sealcluster.core.ops import File
 from sealcluster.core.paths import ETCD_MANIFEST
 from sealcluster.core.pod_network import NetworkVerdict
 from sealcluster.rules.distribute_registry import REGISTRY_JOB
-from sealcluster.rules.drift_repair import CONTROL_PLANE_MANIFESTS, HOSTS_JOB, LATER, PROXY_PORT, Drift, deleted_addons, drift
+from sealcluster.rules.distribute_rootfs import rootfs_digest
+from sealcluster.rules.drift_repair import (
+    CONTROL_PLANE_MANIFESTS,
+    HOSTS_JOB,
+    LATER,
+    PROXY_PORT,
+    Drift,
+    changed_files,
+    deleted_addons,
+    drift,
+)
 from sealcluster.rules.etcd.restore import STOP_JOB
 from sealcluster.rules.hosts_file import hosts_block, hosts_entries
 from sealcluster.rules.image_drift import KEPT, REPAIRED
+from sealcluster.rules.names import digest_of
 from sealcluster.rules.registry_tls import ACCESS_JOB
 from tables import table
 from unit.core.situations import (
@@ -27,16 +39,20 @@ from unit.core.situations import (
     cluster,
     facts,
     having,
+    image,
     in_maintenance,
+    installed,
     job,
     node,
     not_joined,
+    on,
     ran,
     record,
     spec,
     treatment,
     unreachable,
     updating,
+    wanted,
 )
 from unit.core.views import running_view
 
@@ -131,3 +147,21 @@ LISTENS = facts("w1", listening={PROXY_PORT})
 def test_which_of_kubeadms_add_ons_return(situation, names):
     gone = [having(network=NetworkVerdict(lacks_dns=True, lacks_proxy=True)), api(has_dns_deployment=False), unreachable("w2")]
     assert deleted_addons(cluster(gone, situation)) == names.split()
+
+
+RENDERED = File(f"{paths.rootfs('c')}/etc/a", b"text", 0o644)
+TEMPLATES = wanted(image(templates={"etc/a.tmpl": "text", "etc/b.tmpl": "other"}))
+EDITED = file(digest_of(RENDERED), "edited", RENDERED.path)
+
+
+@table(
+    "situation, files",
+    {
+        "somebody has edited it": (EDITED, (RENDERED,)),
+        "it is as it was rendered": (file(digest_of(RENDERED), digest_of(RENDERED), RENDERED.path), ()),
+        "a script of the image had changed it before": (file("by the script", "edited", RENDERED.path), ()),
+        "the host awaits other files": ([EDITED, ran("m1", ROOTFS_FILES_JOB, "former")], ()),
+    },
+)
+def test_which_rendered_file_is_written_again(situation, files):
+    assert changed_files(*on("m1", TEMPLATES, installed("m1"), ran("m1", ROOTFS_FILES_JOB, rootfs_digest), situation)) == files

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
 from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.facts import DataFacts
@@ -12,7 +13,8 @@ from sealcluster.core.plan import Action, ActionType, Hold, PhasePlan, Problem, 
 from sealcluster.core.state import Cause, EncryptionRecord, Outage, RestoreRecord, RotationRecord, Step, Treatment
 from sealcluster.rules import waits
 from sealcluster.rules.gate import Gate
-from unit.core.situations import cluster, facts
+from tables import table
+from unit.core.situations import INSIDE, RECORDS_IN_DOUBT, RESTORING, cluster, facts, having, in_maintenance, record
 from unit.core.views import running_view
 
 WORK = Action("phase", ActionType("work", "work", Stops.NOTHING), "m2")
@@ -105,3 +107,50 @@ def test_a_missing_input_holds_back_only_what_needs_it(lack, missing, wait):
     view = replace(running_view(), **lack)
     assert admitted(view, HOST_WORK).actions[0].waiting_for == wait
     assert admitted(view, HOST_WORK.without(missing)).actions == (WORK,)
+
+
+UNREADABLE = Problem(Reason.PKI_MISSING, "no keys", cluster=True)
+UNKNOWN_IMAGE = having(unavailable={"amd64": {"kubernetes": "offline"}})
+
+
+@table(
+    "situation, lacking",
+    {
+        "nothing is missing": ([], []),
+        "the records are in doubt": (RECORDS_IN_DOUBT, [Input.CONFIRMED_RECORDS]),
+        "the same for an operator inside": ([RECORDS_IN_DOUBT, INSIDE], [Input.CONFIRMED_RECORDS, Input.CONFIRMED_IF_INSIDE]),
+        "a problem that is retried": (having(problems=(replace(UNREADABLE, terminal=False),)), []),
+        "a problem of one application": (having(problems=(replace(UNREADABLE, cluster=False),)), []),
+        "an image for the hosts is unknown": (UNKNOWN_IMAGE, [Input.ALL_IMAGES]),
+        "a restore has brought former Nodes back": (record("restore", pending=("nodes",)), [Input.KUBEADM_CONFIG]),
+    },
+)
+def test_which_inputs_are_missing(situation, lacking):
+    assert Gate(cluster(situation)).lacking(NOTHING.needing(*Input)) == lacking
+
+
+@table(
+    "situation, permit, of_cluster, stays",
+    {
+        "its host is in service": ([], HOST_WORK, False, True),
+        "it concerns more than a host in maintenance": (in_maintenance("m2"), HOST_WORK, True, True),
+        "it may follow from a restore": (RESTORING, HOST_WORK, True, False),
+        "the restore needs that work": (RESTORING, HOST_WORK.also_during(Activity.RESTORE), False, True),
+    },
+)
+def test_which_problems_are_reported(situation, permit, of_cluster, stays):
+    problems = (Problem(Reason.TASK_FAILED, "", "m2", cluster=of_cluster),)
+    assert admitted(cluster(situation), permit, problems=problems).problems == (problems if stays else ())
+
+
+@table(
+    "permit, awaited",
+    {
+        "it waits for another host": (CLUSTER_WORK, "m3"),
+        "it concerns only its own host": (HOST_WORK, "m2"),
+        "it goes on during a maintenance": (CLUSTER_WORK.also_during(Activity.MAINTENANCE), "m2"),
+    },
+)
+def test_which_wait_is_not_blamed_on_a_maintenance(permit, awaited):
+    action = replace(WORK, host="m1", waiting_for=waits.certificates(awaited))
+    assert admitted(cluster(in_maintenance("m2")), permit, action) == PhasePlan((action,), total=1)

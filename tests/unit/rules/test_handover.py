@@ -9,6 +9,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.add_ons import AddOnFacts
 from sealcluster.core.identity import AGENT, IDENTITY
 from sealcluster.core.plan import PhasePlan, Problem
+from sealcluster.core.sides import Side
 from sealcluster.core.state import GuestRecord
 from sealcluster.rules import waits
 from sealcluster.rules.handover import (
@@ -18,17 +19,20 @@ from sealcluster.rules.handover import (
     can_leave_to_operator,
     may_have_records_inside,
     notes_of_end,
+    notes_of_take_back,
     obstacle,
     requests_for_operator,
     waits_only_for_workers,
     warnings_of_login,
 )
 from sealcluster.rules.names import ETCD_RESTORE, MOVE_HOSTS
+from sealcluster.rules.newer_side import Comparison
 from tables import table
 from unit.core import views
 from unit.core.situations import (
     APPLICATION,
     CONTROL_PLANE,
+    KEYS,
     NO_API,
     NO_IMAGES,
     NOT_CREATED,
@@ -189,3 +193,13 @@ def test_the_end_of_self_management_names_what_goes_and_what_stays():
     found = [("Secret", "ssh"), ("Secret", "shared"), ("Secret", "pull"), ("ConfigMap", "ssh")]
     notes = [Says("no longer manages"), Says("(Secret ssh)"), Says("use them: Secret shared"), Says("count of Secret pull, ConfigMap ssh;")]
     assert list(notes_of_end("c", ["ssh"], ["shared"], found)) == notes
+
+
+@table(
+    "ref, warnings",
+    {"an older operator": ("sealcluster:v0.0.1", []), "a newer one": ("sealcluster:v99.0.0", [Says("use the newer version")])},
+)
+def test_an_older_command_line_warns_when_it_takes_a_cluster_back(ref, warnings):
+    view = cluster(own_operator(ref=ref))
+    result = Comparison("c", None, Side({"spec": view.spec.dump()}, view.state, KEYS), is_copy=False)
+    assert list(notes_of_take_back(result)) == warnings

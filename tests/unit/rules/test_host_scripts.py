@@ -4,10 +4,17 @@ from sealcluster.core import paths
 from sealcluster.core.digest import digest
 from sealcluster.core.journal_steps import INIT_SCRIPT, TASK_JOB
 from sealcluster.core.ops import RunHostScript
-from sealcluster.rules.host_scripts import due_scripts, job_of_script, script_in_doubt, scripts_to_approve
+from sealcluster.rules.host_scripts import (
+    due_scripts,
+    job_of_script,
+    script_in_doubt,
+    script_warnings,
+    scripts_to_approve,
+    unusable_scripts,
+)
 from tables import table
 from unit.core import views
-from unit.core.situations import cluster, having, host_spec, more_facts, not_joined, on, ran, removed, spec
+from unit.core.situations import Says, cluster, having, host_spec, more_facts, not_joined, on, ran, removed, spec
 
 FIRST, SECOND = "host-script:first", "host-script:second"
 TASK = [
@@ -77,3 +84,24 @@ def test_the_operation_of_the_next_script(situation, rootfs, others_follow):
 def test_an_approval_covers_the_selected_hosts():
     view = cluster(FOR_GPUS, host_spec("w2", labels={"gpu": "yes"}))
     assert list(scripts_to_approve(view)) == [FIRST, digest("true"), "w2", SECOND, digest("true")]
+
+
+@table(
+    "text, finding, is_refused",
+    {
+        "a command": ("true", None, False),
+        "only a comment": ("# later\n# or never", "has no command", False),
+        "user data": ("#cloud-config\npackages: [curl]", "is user data for cloud-init", True),
+    },
+)
+def test_a_doubtful_script_gets_a_warning_and_a_defective_one_is_refused(text, finding, is_refused):
+    view, w1 = on("w1", scripts(script=text))
+    findings = [Says(f"the host script first {finding}")] if finding else []
+    assert list(script_warnings(view)) == findings
+    assert [problem.message for problem in unusable_scripts(view, w1, "phase")] == (findings if is_refused else [])
+
+
+def test_a_script_may_come_from_a_secret():
+    from_secret = scripts(script=None, scriptFrom={"secretKeyRef": {"name": "setup", "key": "sh"}})
+    due = due_scripts(*on("w1", from_secret, having(config_texts={("Secret", "setup", "sh"): "sync"})))
+    assert [script.text for script in due] == ["sync", "true"]

@@ -128,3 +128,14 @@ def test_whose_secret_wins(ours, on_hosts, inside, content, set_aside, message):
     assert result.messages("folder")[-1:] == ([Says(message)] if message else [])
     stored = side(ours).texts
     assert result.local_changes(stored) == ({} if result.referenced == stored else {SECRET: result.referenced.get(SECRET, {})})
+
+
+@table("in_api, not_taken", {"it has taken everything": (PAUSED, []), "it has dropped a field": ([], ["spec.paused"])})
+def test_what_the_api_has_stored_becomes_the_base(in_api, not_taken):
+    result, stored = compared(PAUSED, None, []), side(in_api).document
+    assert (result.record_shared(stored, {}).document, result.not_taken_by_api) == (stored, not_taken)
+    assert result.record_shared(None, {}).document == stored
+
+
+def test_a_restored_secret_that_the_hosts_do_not_confirm_leaves_the_api():
+    assert compared([RESTORED, text("")], None, text("old")).for_api == {SECRET: {}}

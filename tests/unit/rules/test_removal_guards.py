@@ -7,20 +7,24 @@ from sealcluster.rules.hosts_file import hosts_block, hosts_entries
 from sealcluster.rules.kept_images import KEEP_JOB
 from sealcluster.rules.load_balancer import HAPROXY_MANIFEST, balancer_files
 from sealcluster.rules.names import digest_of
-from sealcluster.rules.removal_guards import Guard, clients_guard, quorum_guard, reason_to_stay, replacement_guard
+from sealcluster.rules.removal_guards import Guard, clients_guard, outdated_until_replaced, quorum_guard, reason_to_stay, replacement_guard
 from tables import table
 from unit.core import views
 from unit.core.situations import (
     ADOPTED,
     INSTALLED,
+    NEWER,
     NO_IMAGES,
     NOT_CREATED,
     Says,
+    cluster,
     entry,
     facts,
     host,
     host_spec,
+    image,
     in_maintenance,
+    names_of,
     no_quorum,
     not_joined,
     on,
@@ -34,6 +38,7 @@ from unit.core.situations import (
     unclaimed,
     under_way,
     unreachable,
+    wanted,
 )
 
 
@@ -161,3 +166,15 @@ ONLY_WAY, COMES_BACK = Says("on w1 reaches the API only through it"), Says("anot
 )
 def test_which_host_of_an_adopted_cluster_must_stay(situation, why):
     assert reason_to_stay(*on("m3", ADOPTED, situation)) == why
+
+
+@table(
+    "situation, names",
+    {
+        "its replacement awaits an upgrade": ([wanted(image(NEWER)), not_joined("m3")], "m2"),
+        "it runs the spec's version": ([wanted(image()), not_joined("m3")], ""),
+        "it can leave at once": (wanted(image(NEWER)), ""),
+    },
+)
+def test_which_leaving_host_is_upgraded_first(situation, names):
+    assert names_of(outdated_until_replaced(cluster(removed("m2"), situation))) == names

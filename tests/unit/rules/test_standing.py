@@ -3,9 +3,9 @@
 from sealcluster.api import SealClusterStatus
 from sealcluster.core.state import ImageRecord, StateRecord
 from sealcluster.rules.releases import Item
-from sealcluster.rules.standing import standing_of, with_wanted
+from sealcluster.rules.standing import shares_hosts, standing_of, with_wanted
 from tables import table
-from unit.core.situations import NEWER, NOT_CREATED, OLDER, RESTORING, VERSION, Says, cluster, record, spec, state
+from unit.core.situations import NEWER, NOT_CREATED, OLDER, RESTORING, VERSION, Says, cluster, host_spec, record, sized, spec, state
 
 RUNS, NEXT, FLANNEL = f"kubernetes:{VERSION}", f"kubernetes:{NEWER}", "flannel:v0.27.4"
 RECORDS = {"kubernetes": ImageRecord(RUNS, recipe=4), "flannel": ImageRecord(FLANNEL, recipe=1)}
@@ -90,3 +90,9 @@ def test_what_runs_and_what_is_wanted(situation, status, item):
 )
 def test_only_later_releases_count_as_wanted(edit, recorded):
     assert with_wanted(StateRecord("c", images=RECORDS), cluster(edit).spec).images == RECORDS | {"kubernetes": recorded}
+
+
+@table("address, shares", {"the same address": ("10.0.0.1", True), "only the same name": ("10.9.0.1", False)})
+def test_a_record_belongs_to_a_spec_by_its_addresses(address, shares):
+    view = cluster(sized(1, 0), host_spec("m1", address=address))
+    assert shares_hosts(view.spec, view.state) is shares
