@@ -58,7 +58,7 @@ def text_of(data: Mapping[str, bytes], key: str, source: str) -> str:
     try:
         return data[key].decode()
     except UnicodeDecodeError as error:
-        remedy = der.how_to_convert(data[key]) or "store UTF-8 text in it"
+        remedy = der.how_to_convert(data[key], key) or "store UTF-8 text in it"
         raise missing(source, f"its key {key!r} is not UTF-8 text", remedy) from error
 
 

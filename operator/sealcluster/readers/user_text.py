@@ -24,10 +24,10 @@ _DOS_END_OF_FILE = "\x1a"
 def read(path: Path) -> str:
     """Returns the text of a file. Raises OSError, and ValueError as `read_from` does."""
     with path.open("rb") as file:
-        return read_from(file)
+        return read_from(file, path.name)
 
 
-def read_from(file: BinaryIO) -> str:
+def read_from(file: BinaryIO, name: str = "") -> str:
     """Returns the `plain` text of UTF-8, or of UTF-16 or UTF-32 with a byte order mark.
 
     Raises ValueError with a sentence that quotes nothing, because the text may be secret.
@@ -35,7 +35,7 @@ def read_from(file: BinaryIO) -> str:
     data = file.read(MAX_BYTES + 1)
     if len(data) > MAX_BYTES:
         raise ValueError(f"it is longer than {MAX_BYTES >> 20} MiB")
-    if conversion := der.how_to_convert(data):
+    if conversion := der.how_to_convert(data, name):
         raise ValueError(conversion)
     mark, encoding = next((known for known in _ENCODINGS if data.startswith(known[0])), (b"", "utf-8"))
     if mark and data == mark:

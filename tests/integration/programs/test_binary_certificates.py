@@ -8,10 +8,13 @@ import pytest
 
 from sealcluster.cli.environment import image_settings
 from sealcluster.cli.input import manifests
+from sealcluster.cli.input.custom_cas import refer_to_cas
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError
 from sealcluster.kube import secret_data
+from sealcluster.pki.custom import read_custom
 from sealcluster.wiring import read_certificates
+from simulator.custom_cas import ROOT
 
 EXPORTS = {
     "ca.cer": ("x509 -in ca.pem -outform der", "ca.pem"),
@@ -58,3 +61,35 @@ def test_the_command_in_the_error_gives_a_file_that_is_taken(folder, read, name)
     converted = read(folder / f"{name}.pem")
     assert read(folder / EXPORTS[name][1]) in converted
     assert converted.count("-----BEGIN") == 1, "a key must not get among the certificates"
+
+
+def from_directory(folder):
+    refer_to_cas({}, "demo", folder)
+
+
+def from_secret(folder):
+    data = {f"tls.{kind}": (folder / f"ca.{kind}").read_bytes() for kind in ("crt", "key")}
+    read_custom("ca", tuple(secret_data.text_of(data, key, "Secret ca") for key in data))
+
+
+@pytest.mark.parametrize("read", [from_directory, from_secret])
+@pytest.mark.parametrize(
+    ("name", "export", "label"),
+    [
+        ("ca.crt", "crl2pkcs7 -nocrl -certfile ca.crt", b"CERTIFICATE"),
+        ("ca.crt", "crl2pkcs7 -nocrl -certfile ca.crt", b"PKCS7"),
+        ("ca.crt", "pkcs12 -export -in ca.crt -inkey ca.key -passout pass:", b""),
+        ("ca.key", "pkcs12 -export -in ca.crt -inkey ca.key -passout pass:", b""),
+    ],
+)
+def test_what_a_windows_ca_hands_out_is_taken_after_the_printed_command(tmp_path, read, name, export, label):
+    for file, text in zip(("ca.crt", "ca.key"), ROOT.pair, strict=True):
+        (tmp_path / file).write_text(text)
+    run(f"openssl {export} -out exported", tmp_path)
+    (tmp_path / name).write_bytes((tmp_path / "exported").read_bytes().replace(b"PKCS7-----", label + b"-----\r"))
+    with pytest.raises(TerminalError) as refused:
+        read(tmp_path)
+    (command,) = re.findall(r"openssl .*FILE\.pem", f"{refused.value.message}\n{refused.value.remedy}")
+    run(command.replace("FILE", name), tmp_path)
+    (tmp_path / f"{name}.pem").replace(tmp_path / name)
+    read(tmp_path)

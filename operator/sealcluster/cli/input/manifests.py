@@ -205,7 +205,7 @@ def _data(document: Mapping[str, Any], source: str) -> dict[str, str]:
             decoded[key] = content.decode()
         except ValueError:
             # The decoder's own message would quote the value, which may be secret.
-            remedy = der.how_to_convert(content) or f"put plain text under {plain}"
+            remedy = der.how_to_convert(content, key) or f"put plain text under {plain}"
             raise invalid_spec(f"reading {source}: its {encoded} is not base64-encoded text", remedy) from None
     data = decoded | _texts(document, plain, source)
     if document["kind"] == "Secret" and IDENTITY in data:
