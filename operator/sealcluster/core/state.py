@@ -551,7 +551,7 @@ class StateRecord(Record):
     accepted: Mapping[str, Any] = field(default_factory=dict)
     """The last accepted spec, as in YAML. The cluster is managed by it while a newer one is refused."""
     hardened: bool = False
-    """True if the cluster was initialised with the hardened defaults (`render.kubeadm.hardening`). Recorded with each attempt of `kubeadm init`.
+    """True if the cluster was initialised with the hardened defaults (`render.kubeadm.hardening`). Recorded by `rules.creation_flags`.
     Clusters of earlier releases never get them."""
     balanced: bool = False
     """True if every kubelet and kube-proxy has left the control-plane host through which its host joined. Recorded like `hardened`. In clusters of

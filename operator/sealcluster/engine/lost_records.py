@@ -21,10 +21,11 @@ from sealcluster.core.key_files import ENCRYPTION_FILE, OWN_FILES, SERVICE_ACCOU
 from sealcluster.core.ports import PKI
 from sealcluster.core.records_copy import RecordsCopy
 from sealcluster.core.requests import IMPORTED
-from sealcluster.core.state import UNKNOWN_MACHINE, GuestRecord, InitRecord, InventoryEntry, RegistryTls, RotationRecord, StateRecord
+from sealcluster.core.state import UNKNOWN_MACHINE, GuestRecord, InitRecord, InventoryEntry, RotationRecord, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.keys_of_hosts import Files, Succeeds, with_keys_of_hosts
-from sealcluster.rules.distribute_registry import REGISTRY_JOB
+from sealcluster.rules.creation_flags import Traces, with_recovered_flags
+from sealcluster.rules.distribute_registry import COPY_JOB, REGISTRY_JOB
 from sealcluster.rules.generations import spec_parts
 from sealcluster.rules.registry_access import with_kept_salt
 
@@ -102,7 +103,7 @@ def rebuilt_state(name: str, spec: SealClusterSpec, hosts: Mapping[str, HostView
     # With a generation that it never had, the record is held until a person takes the cluster over.
     newest = _newest_generation(ours.values())
     confirmed = newest.number > 0 and not _other_fields(spec, newest)
-    return StateRecord(
+    state = StateRecord(
         cluster_id,
         fence=max(facts.fence for facts in (source, *ours.values())),
         init=InitRecord(attempt=1, host=next(iter(first), ""), etcd_cluster_id=next(etcd_ids, "unknown")),
@@ -111,22 +112,14 @@ def rebuilt_state(name: str, spec: SealClusterSpec, hosts: Mapping[str, HostView
         version=version.group(),
         made_from=made_from(spec) | (CONVERTED if converted else {}),
         accepted=spec.dump(),
-        hardened=bool(pki.encryption) and not spec.adopt,
-        protects_hosts=any(facts.has_protection_mark for facts in (source, *ours.values())),
-        registry_tls=_registry_tls(source, ours.values()),
         adopted=bool(spec.adopt),
         converted=converted,
         pki_created=True,
         rotation=RotationRecord(IMPORTED, running=True) if rotating(pki) else RotationRecord(),
         generation=str(newest) if confirmed else "",
     )
-
-
-def _registry_tls(source: HostFacts, hosts: Iterable[HostFacts]) -> str:
-    """Returns how far the cluster has changed over to TLS. Registries get their list of writers only at the end."""
-    if paths.REGISTRY_CA not in source.files:
-        return RegistryTls.OFF
-    return RegistryTls.ON if any(paths.REGISTRY_WRITERS in facts.files for facts in hosts) else RegistryTls.CHANGING
+    has_own_encryption = bool(pki.encryption) and not spec.adopt
+    return with_recovered_flags(state, Traces((source, *ours.values()), has_own_encryption))
 
 
 def mismatches(view: ClusterView) -> list[str]:
@@ -179,7 +172,7 @@ def _entry(spec: SealClusterSpec, host: HostView) -> InventoryEntry:
         user=str((own.user if own else None) or spec.ssh.user),
         credentials_secret=str(secret.name) if secret else "",
         node_ip=host.node_ip,
-        registry=host.done(REGISTRY_JOB),
+        registry=host.done(REGISTRY_JOB) and host.last_run(COPY_JOB) is None,
         foreign=bool(spec.adopt) and not host.done(INIT_SCRIPT),
     )
 

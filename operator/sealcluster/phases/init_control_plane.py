@@ -26,6 +26,7 @@ from sealcluster.render.kubeadm.documents import patches_directory, render_creat
 from sealcluster.rules import authorisations, waits
 from sealcluster.rules.bootstrap import bootstrapped
 from sealcluster.rules.certificates import certificates_ready
+from sealcluster.rules.creation_flags import with_flags_of_init
 from sealcluster.rules.dns_patch import dns_patch_for_init
 from sealcluster.rules.etcd.versions import image_of_new_member
 from sealcluster.rules.host_removal import ours
@@ -35,7 +36,6 @@ from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs
 from sealcluster.rules.kubelet_settings import kubelet_patches, patched_node_inputs
 from sealcluster.rules.names import running_job
 from sealcluster.rules.pull_container_images import pulled_or_failed
-from sealcluster.rules.registry_tls import tls_stage
 
 KUBEADM_INIT = ActionType("init", "initialise the control plane", Stops.NOTHING)
 RECORD = ActionType("record", "record the new cluster", Stops.NOTHING)
@@ -161,10 +161,7 @@ class InitControlPlane(Phase):
 
     @staticmethod
     async def _record_attempt(context: Context, view: ClusterView, host: HostView, attempt: int) -> StateRecord:
-        """Record a new attempt and what the cluster is made from, and return the new state record.
-
-        The flags from `hardened` on turn on defaults that clusters of earlier releases lack. See `StateRecord`.
-        """
+        """Record a new attempt and what the cluster is made from, and return the new state record."""
         made = made_from(view.spec)
         accepted = view.spec.dump()
 
@@ -175,20 +172,12 @@ class InitControlPlane(Phase):
                     reason=Reason.STATE_CONFLICT,
                 )
             return replace(
-                state,
+                with_flags_of_init(view, state),
                 init=InitRecord(attempt, host.name),
                 rootfs=rootfs_digests(view),
                 version=view.version,
                 made_from=made,
                 accepted=accepted,
-                hardened=bool(view.pki and view.pki.encryption),  # an earlier release created no encryption keys
-                balanced=True,
-                redundant=view.redundant,
-                registry_tls=tls_stage(view),
-                safeguards=True,
-                ecdsa_keys=state.ecdsa_keys or not state.rebuild,
-                guards_volumes=state.guards_volumes or not state.rebuild,
-                protects_hosts=state.protects_hosts or not state.rebuild,
             )
 
         return await context.executor.update_state(with_attempt)

@@ -3,7 +3,7 @@
 import random
 import re
 import shutil
-from dataclasses import replace
+from dataclasses import fields, replace
 
 import pytest
 import yaml
@@ -94,6 +94,31 @@ def test_one_address_brings_back_the_very_records_and_keys(cli):
     assert (again.code, "holds the records of this cluster" in again.err) == (2, True)
 
 
+NOT_RECOVERED = {
+    **dict.fromkeys(("fence", "holder", "generation", "earlier_generations"), "the recovery is a new manager"),
+    "data": "etcd's revision has risen",
+    "guests": "their times are those of the hosts' journals",
+    "rootfs": "`images` has the same digests",
+    "backed_up_keys": "the next change of the keys sets it",
+    "ecdsa_keys": "RSA suits every cluster",
+}
+"""The fields of the state record that may differ after a recovery without a copy, each with the reason."""
+
+
+def test_records_that_are_rebuilt_without_a_copy_equal_the_lost_ones(cli):
+    machines, hosts = cli.machines(*"abcd"), {"masters": MASTERS, "nodes": "10.0.0.14"}
+    assert cli.run(**hosts).code == 0
+    before, started = record(cli), set(cli.environment.model.ledger.starts)
+    lose_records(cli)
+    for name in "abc":
+        machines[name].files.remove(RECORDS_COPY)
+    assert follow(cli, cli.run(**hosts)).code == 0
+    assert machines["d"].hosts_text.count("sealos.hub") == 3
+    assert steps_since(cli, started) == {"safeguards"}
+    after, compared = record(cli), {field.name for field in fields(before)} - NOT_RECOVERED.keys()
+    assert {name: getattr(after, name) for name in compared} == {name: getattr(before, name) for name in compared}
+
+
 @pytest.mark.thorough
 @each_release
 def test_the_hosts_of_an_earlier_release_are_enough_and_are_left_alone(cli, release):
@@ -105,7 +130,7 @@ def test_the_hosts_of_an_earlier_release_are_enough_and_are_left_alone(cli, rele
     assert (alone.code, "keeps no copy of them" in alone.err, "-f FILE" in alone.err) == (2, True, True)
     done = follow(cli, cli.run(nodes="10.0.0.12"))
     assert (done.code, "default is ready: 2 nodes" in done.err) == (0, True), done.err
-    assert steps_since(cli, started) == set()
+    assert steps_since(cli, started) == ({"safeguards"} if before.safeguards else set())
     assert (cli.state / "default/pki/registry-password").read_text() == password
     assert (record(cli).inventory, record(cli).hardened) == (before.inventory, before.hardened)
     assert record(cli).protects_hosts == before.protects_hosts
@@ -131,7 +156,7 @@ def test_a_manifest_from_memory_changes_nothing_until_it_is_right_and_a_silent_h
     cli.environment.model.network.cut.clear()
     assert cli("retry").code == 0
     assert record(cli).inventory["default-w1"].machine_id == machines["b"].machine_id
-    assert steps_since(cli, started) == set()
+    assert steps_since(cli, started) == {"safeguards"}
 
 
 @pytest.mark.thorough
