@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.reasons.catalog import CATALOGUE, Nature
 from sealcluster.core.gates import GateWait
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.view import ClusterView
@@ -12,6 +13,7 @@ from sealcluster.core.waits import Kind
 from sealcluster.engine.deadlocks import cycle_of_waits, describe_cycle
 from sealcluster.engine.planner import all_actions
 from sealcluster.phases import Phase
+from sealcluster.rules.host_removal import down_host_remedy
 from sealcluster.rules.names import running_job
 
 DEADLINE = 600.0
@@ -42,7 +44,7 @@ class ProgressDeadline:
 
         Only the earliest phase that waits for something on a host is reported; later phases wait for that phase.
         There is progress while a job runs for the first time, or while the plan or its preconditions change. An action
-        that waits for something with a problem of its own is not reported.
+        that waits for something with a problem of its own is not reported, unless a request would then wait in silence.
         """
         plan = frozenset((action.key, action.waiting_for) for action in all_actions(plans))
         if plan != self._plan or self._progressing(view, running):
@@ -56,13 +58,13 @@ class ProgressDeadline:
             return (_deadlock(cycle),)
         waiting = [action for action in all_actions(plans) if action.waiting_for and not _explained(action, problems)]
         if not waiting:
-            return ()
+            return _held_request(view, phases, plans, problems)
         for action in waiting:
             if isinstance(action.waiting_for, GateWait):
                 return (_closed_gate(view, action, waited),)
         overdue = _first_causes(waiting)
         earliest = overdue[0].phase
-        return tuple(_timed_out(action, phases[earliest]) for action in overdue if action.phase == earliest)
+        return tuple(_timed_out(view, action, phases[earliest]) for action in overdue if action.phase == earliest)
 
     @staticmethod
     def _progressing(view: ClusterView, running: Mapping[str, Action]) -> bool:
@@ -70,6 +72,19 @@ class ProgressDeadline:
         if view.spec.paused or any(action.key not in view.failures for action in running.values()):
             return True
         return any(running_job(host) for host in view.hosts.values())
+
+
+def _held_request(
+    view: ClusterView, phases: Mapping[str, Phase], plans: Mapping[str, PhasePlan], problems: tuple[Problem, ...]
+) -> tuple[Problem, ...]:
+    """Return the problem of a request that waits behind problems of which none makes the cluster Stalled."""
+    if any(problem.terminal and CATALOGUE[problem.reason].nature is not Nature.AWAITED for problem in problems):
+        return ()
+    held = [action for action in all_actions(plans) if action.waiting_for and phases[action.phase].serves_requests]
+    if not held:
+        return ()
+    action = _first_causes(held)[0]
+    return (_timed_out(view, action, phases[action.phase]),)
 
 
 def _first_causes(waiting: list[Action]) -> list[Action]:
@@ -117,7 +132,7 @@ def _closed_gate(view: ClusterView, action: Action, waited: float) -> Problem:
     return Problem(Reason.GATE_CLOSED, text, action.host, action.phase, terminal=is_mistake or is_overdue)
 
 
-def _timed_out(action: Action, phase: Phase) -> Problem:
+def _timed_out(view: ClusterView, action: Action, phase: Phase) -> Problem:
     """Return the problem for an action that has waited for longer than `DEADLINE`."""
     where = f" on {action.host}" if action.host else ""
     return Problem(
@@ -125,5 +140,13 @@ def _timed_out(action: Action, phase: Phase) -> Problem:
         f"{action.title}{where}: waiting for {action.waiting_for}, for more than {DEADLINE / 60:.0f} minutes",
         host=action.host,
         phase=action.phase,
+        remedy=_remedy_for_down_host(view, action) if phase.serves_requests else "",
         cluster=not action.host,
     )
+
+
+def _remedy_for_down_host(view: ClusterView, action: Action) -> str:
+    """Return how to go on without the host that the action waits for; empty unless that is one of ours, and is down."""
+    awaited = action.awaited.host if action.awaited else ""
+    down = (host for host in view.desired if host.entry is not None and view.down(host) and not host.set_aside)
+    return next((down_host_remedy(view, host) for host in down if host.name == awaited), "")

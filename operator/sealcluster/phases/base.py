@@ -140,6 +140,8 @@ class Phase(ABC):
     """State of a host while one of its actions runs there."""
     stall_reason: ClassVar[Reason] = Reason.WAIT_TIMED_OUT
     """Reason that is reported when something that it waits for on a host does not happen."""
+    serves_requests: ClassVar[bool] = False
+    """True if a person has asked for its work and counts on it. It then stalls even behind a fault that may pass by itself."""
     futile_reason: ClassVar[Reason] = Reason.INTERNAL_ERROR
     futile_remedy: ClassVar[str] = ""
     """Reason and remedy that are reported when one of its actions keeps succeeding, and is needed again at once."""

@@ -128,6 +128,7 @@ class EtcdRestore(Phase):
     permit = UPKEEP.also_during(*WITHOUT_ETCD, Activity.REMOVAL, *OUT_OF_SERVICE)
     installs = False
     milestone = True
+    serves_requests = True
     stall_reason = Reason.RESTORE_FAILED
     changes_nodes = True
     exclusive_jobs = frozenset({PREPARE_JOB, STOP_JOB, RETURN_JOB, RESTORE_JOB, START_JOB, RESUME_JOB})

@@ -80,6 +80,7 @@ class ReplaceAuthorities(Phase):
     title = "rotating the CAs"
     permit = CLUSTER_WORK.also_during(Activity.REMOVAL).without(Input.HOST_FILES)
     milestone = True
+    serves_requests = True
     changes_nodes = True
     exclusive_jobs = frozenset({REQUEST_JOB, KUBELET_TRUST_JOB, TRUST_JOB, SERVICE_ACCOUNT_JOB})
 

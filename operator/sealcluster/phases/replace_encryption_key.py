@@ -43,6 +43,7 @@ class ReplaceEncryptionKey(Phase):
     title = "replacing the key that encrypts Secrets"
     permit = CLUSTER_WORK
     milestone = True
+    serves_requests = True
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the next step of a requested or running replacement, or refuse it."""

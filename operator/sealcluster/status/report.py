@@ -179,11 +179,13 @@ def make_report(
     is_explained = view.healthy or network_add_on_starts(view, plans)
     add_on_starts = finished and is_explained and details.get(C.GUESTS_APPLIED, ConditionValue.true()).reason is Reason.PROVISIONING
     waiting_for = _unhealthy(view, details) if (settling or network_starts or add_on_starts) and not found else ""
+    # Retries that have not helped for that long must not hide that a request is not carried out.
+    is_request_overdue = not running and any(phases[problem.phase].serves_requests for problem in overdue)
     assessment = Assessment(
         details=details,
         applied=applied,
         working=None
-        if view.spec.paused
+        if view.spec.paused or is_request_overdue
         else _working(view, plans, running, found, step, causes=causes, waiting_for=waiting_for, standstill=bool(overdue)),
         blocked=_first_blocker(problems),
         paused=bool(view.spec.paused),

@@ -20,6 +20,7 @@ from sealcluster.pki.encryption import key_names
 from sealcluster.rules import all_keys
 from sealcluster.status.requests import requests
 from sim.certificates.test_replaced_authorities import watch
+from sim.etcd.common import command_in, stalled
 from sim.etcd.test_after_restore import restore, snapshot
 from sim.etcd.test_backup_contents import newest
 from sim.etcd.test_backups import backed_up, begin
@@ -92,6 +93,36 @@ def test_every_key_is_replaced_and_the_last_backup_has_the_new_ones():
         assert refused == []
 
     simulate(backed_up(*HOSTS), scenario)
+
+
+@pytest.mark.parametrize("has_begun", [False, pytest.param(True, marks=pytest.mark.thorough)])
+def test_a_rotation_that_waits_for_a_dead_worker_is_stalled_and_goes_on_without_it(has_begun):
+    async def scenario(sim):
+        await sim.settled()
+        stolen = steal(sim)
+        if has_begun:
+            ask(sim, AT_ONCE)
+            await reach(sim, Stage.SIGNING)
+        sim.model.power_off(sim.machine("w2"))
+        await asyncio.sleep(100)
+        ask(sim, AT_ONCE)
+        await sim.until(lambda report: not report.view.state.encryption.key)  # its rotation needs no worker
+        message = await asyncio.wait_for(stalled(sim, "bring w2 back"), 630)
+        sim.submit(cluster("m1", "w1"), annotations=AT_ONCE | command_in(message))
+        await finished(sim, stolen)
+
+    simulate(cluster("m1", "w1", "w2"), scenario)
+
+
+@pytest.mark.thorough
+def test_the_retries_of_a_new_host_do_not_hide_that_a_rotation_cannot_begin():
+    async def scenario(sim):
+        await sim.settled()
+        sim.submit(cluster("m1", "w1", "w2", "w3"), annotations=AT_ONCE)
+        sim.model.power_off(sim.machine("w3"))
+        await asyncio.wait_for(stalled(sim, "create new CAs: waiting for node w3"), 700)
+
+    simulate(cluster("m1", "w1", "w2"), scenario)
 
 
 def run_agent(sim, name):

@@ -8,6 +8,7 @@ from sealcluster.core.facts import JobFacts
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.engine.progress_deadline import DEADLINE, ProgressDeadline
 from sealcluster.phases import PHASES
+from tables import table
 from unit.core.views import spec, view
 
 BY_NAME = {phase.name: phase for phase in PHASES}
@@ -85,3 +86,21 @@ def test_a_changed_plan_restarts_the_deadline():
     other = {**PLANS, "kubeconfig": PhasePlan((replace(READY, waiting_for="an API server"),))}
     assert deadline.exceeded(at(DEADLINE), BY_NAME, other, {}, ()) == ()
     assert len(deadline.exceeded(at(2 * DEADLINE), BY_NAME, other, {}, ())) == 1
+
+
+UNREACHABLE = Problem("HostUnreachable", "", "w2", "connect", terminal=False)
+
+
+@table(
+    "phase, problem, is_reported",
+    {
+        "a rotation of the CAs": ("replace-authorities", UNREACHABLE, True),
+        "a rotation of the encryption key": ("replace-encryption-key", UNREACHABLE, True),
+        "a restore": ("etcd-restore", UNREACHABLE, True),
+        "an approval does not stall the cluster": ("replace-authorities", Problem("AwaitingApproval", "", cluster=True), True),
+        "the cluster is stalled already": ("replace-authorities", Problem("DiskFull", "", "w2"), False),
+        "nobody has asked for it": ("kubeconfig", UNREACHABLE, False),
+    },
+)
+def test_a_request_never_waits_in_silence(phase, problem, is_reported):
+    assert bool(overdue((problem,), plans={phase: PhasePlan((replace(READY, phase=phase),))})) == is_reported
