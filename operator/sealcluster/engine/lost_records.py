@@ -26,7 +26,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.engine.keys_of_hosts import Files, Succeeds, with_keys_of_hosts
 from sealcluster.rules.creation_flags import Traces, with_recovered_flags
 from sealcluster.rules.distribute_registry import COPY_JOB, REGISTRY_JOB
-from sealcluster.rules.generations import spec_parts
+from sealcluster.rules.generations import keys_digest, spec_parts
 from sealcluster.rules.registry_access import with_kept_salt
 
 MAX_READ = 50
@@ -115,6 +115,7 @@ def rebuilt_state(name: str, spec: SealClusterSpec, hosts: Mapping[str, HostView
         adopted=bool(spec.adopt),
         converted=converted,
         pki_created=True,
+        backed_up_keys=keys_digest(pki),
         rotation=RotationRecord(IMPORTED, running=True) if rotating(pki) else RotationRecord(),
         generation=str(newest) if confirmed else "",
     )

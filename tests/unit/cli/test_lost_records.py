@@ -99,7 +99,6 @@ NOT_RECOVERED = {
     "data": "etcd's revision has risen",
     "guests": "their times are those of the hosts' journals",
     "rootfs": "`images` has the same digests",
-    "backed_up_keys": "the next change of the keys sets it",
     "ecdsa_keys": "RSA suits every cluster",
 }
 """The fields of the state record that may differ after a recovery without a copy, each with the reason."""
