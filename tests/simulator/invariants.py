@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from itertools import pairwise
 from typing import Any
 
 from sealcluster.api import SealClusterSpec
+from sealcluster.core.authorities import in_use
 from sealcluster.core.images import version_numbers
 from sealcluster.core.objects import ObjectId
 from sealcluster.core.upgrade_path import MAX_KUBELET_SKEW
@@ -18,7 +19,7 @@ from simulator.former_images import lost_images
 from simulator.model import etc_hosts
 from simulator.model.control_plane import api_server_version, kubelet_version, version_in
 from simulator.model.kube import ModelNode
-from simulator.model.machine import MANIFESTS, Machine
+from simulator.model.machine import MANIFESTS, PKI, Machine
 from simulator.model.model import Model
 from simulator.model.objects import StoredObject
 from simulator.registry_trust import broken_trust
@@ -102,11 +103,27 @@ def mistaken_resets(sim: Simulation) -> list[str]:
     return [f"{machine.name} is cleaned although the spec lists it as {name}, which it cannot become" for name, machine in mistaken]
 
 
+def retired_keys_in_use(sim: Simulation, report: Report) -> Iterator[str]:
+    """Yield the reverted machines that have old keys, although this report has seen their boot and says Ready."""
+    kube, pki = sim.model.kube_of(report.view.state.cluster_id), sim.management.pki
+    if kube is None or pki is None or not report.ready:
+        return
+    for name in sorted(kube.reverted & report.view.hosts.keys()):
+        machine, host = sim.model.machine(name), report.view.hosts[name]
+        is_seen = machine.powered and host.facts is not None and host.facts.boot_id == machine.boot_id
+        if not is_seen or host.set_aside:
+            continue
+        kube.reverted.remove(name)
+        has_old_ca = in_use(pki.ca)[0] not in machine.files.text(f"{PKI}/ca.crt")
+        if has_old_ca or machine.files.text(f"{PKI}/sa.key") not in ("", pki.sa[1]):
+            yield f"Ready although {name} has retired keys"
+
+
 def check(sim: Simulation, report: Report) -> None:
     """Check one report. Records each broken invariant as a violation."""
     if broken := broken_pod_network(sim, report):
         sim.model.violate(broken)
-    for claim in _false_claims(sim, report):
+    for claim in (*_false_claims(sim, report), *retired_keys_in_use(sim, report)):
         sim.model.violate(claim)
     for loss in {*lost_images(sim), *mistaken_resets(sim), *broken_trust(sim, report)}.difference(sim.model.ledger.violations):
         sim.model.violate(loss)

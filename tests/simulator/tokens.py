@@ -27,7 +27,7 @@ def refused_tokens(model: Model, cluster_id: str, *, ready: bool) -> Iterator[st
     has_begun = bool(kube.pod_tokens) or any(len(keys.accepted) > 1 for keys in model.pods.token_keys.values())
     if not has_begun:
         return
-    machines = [model.machine(node.machine) for node in kube.nodes.values()]
+    machines = [model.machine(node.machine) for node in kube.nodes.values() if node.machine not in kube.reverted]
     servers = {m.name: model.pods.token_keys[m.name, API_SERVER] for m in machines if model.control_planes.api_up(m, kube, now)}
     signers = {keys.signer for keys in servers.values()}
     users = {f"pods on {machine.name}": _keys_in_pods(kube, machine, signers, now) for machine in machines}

@@ -49,8 +49,8 @@ class HostView:
     soonest_expiry: float | None = None
     kubelet_expiry: float | None = None
     """When the client certificate of its kubelet expires."""
-    kubelet_of_former_authority: bool = False
-    """True if a certificate authority that was replaced has signed that certificate."""
+    kubelet_of_other_authority: bool = False
+    """True if that certificate is not of the CA that signs now."""
     renewals: Mapping[str, float] = field(default_factory=dict)
     """When each of the host's leaf certificates is to be renewed."""
     clock: float | None = field(default=None, compare=False)

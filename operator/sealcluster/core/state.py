@@ -32,6 +32,8 @@ _CAS_ROTATED, _ALL_KEYS_ROTATED = "sealcluster.io/rotate-authorities", "sealclus
 """Keys of `StateRecord.served`. Importing these annotations would make every command load the API's models."""
 KEPT_RELEASED = 2000
 """Names of released hosts that the record keeps: as many as a cluster can have."""
+KEPT_STEPS_BACK = 5
+"""Steps back whose last backups stay. A person may try several snapshots before the right one."""
 UNKNOWN_MACHINE = "unknown"
 """Machine ID of a host that did not answer when the records were rebuilt from other hosts."""
 _ONLY_IF_SET = frozenset(
@@ -64,6 +66,7 @@ _ONLY_IF_SET = frozenset(
         "removed_machines",
         "repair_request",
         "repairs",
+        "retired_keys",
         "treatments",
         "cordoned",
         "halt",
@@ -72,6 +75,8 @@ _ONLY_IF_SET = frozenset(
         "interrupted_at",
         "runtime_patches",
         "serial_number",
+        "shown_generation",
+        "steps_back",
         "system_digest",
         "token_secrets",
         "unfinished",
@@ -229,6 +234,8 @@ class DataRecord(Record):
     """A revision that most members have had."""
     setbacks: Mapping[str, Setback] = field(default_factory=dict)
     """By host."""
+    shown_generation: int = 0
+    """The number of a generation that the host of the only member has had."""
 
     def __bool__(self) -> bool:
         return bool(self.etcd_cluster_id)
@@ -592,6 +599,8 @@ class StateRecord(Record):
     """Host with an unfinished change of the etcd membership (a join or a removal). While this host is unreachable, no other host may begin one."""
     restore: RestoreRecord = field(default_factory=RestoreRecord)
     rotation: RotationRecord = field(default_factory=RotationRecord)
+    retired_keys: tuple[str, ...] = ()
+    """Fingerprints of the CAs and service-account keys that rotations have retired (`core.retired_keys`)."""
     encryption: EncryptionRecord = field(default_factory=EncryptionRecord)
     snapshot_request: str = ""
     """Value of the annotation that last asked for snapshots."""
@@ -634,6 +643,8 @@ class StateRecord(Record):
     ran: RanRecord = field(default_factory=RanRecord)
     backed_up_keys: str = ""
     """Digest of the keys after whose change a backup was last stored."""
+    steps_back: tuple[float, ...] = ()
+    """When etcd last went on with older data, the latest last. The last backup from before each stays."""
     rebuild: str = ""
     """Digest (SHA-256, hex) of the snapshot of etcd from which `kubeadm init` has to build the control plane again, because all its hosts were lost.
     Empty: no such thing was asked for, or it is done."""
@@ -725,6 +736,10 @@ class StateRecord(Record):
             return self
         earlier = (name for name in self.released if name not in names)
         return replace(self, released=(*earlier, *names)[-KEPT_RELEASED:])
+
+    def with_step_back(self, time: float) -> StateRecord:
+        """A copy that remembers that etcd has gone on with older data after this time."""
+        return replace(self, steps_back=tuple(dict.fromkeys((*self.steps_back, time)))[-KEPT_STEPS_BACK:])
 
     def _before_rebuild(self) -> StateRecord:
         """The snapshot has the Nodes of the lost hosts. `kubeadm init` writes everything else again."""

@@ -41,14 +41,23 @@ def is_finished(report: Report, *, is_new: bool = False, asked: Mapping[str, str
         return report.released or _needs_user(report)
     if former_cluster(report.view) is not None:
         return True
-    tends_registry = report.ready and (copying(report.view) or storing_images(report.view) or pruning(report.view))
-    if saving_keys(report.view) or tends_registry:
+    if saving_keys(report.view) or _tends_registry(report) or _remedy_awaits_store(report.view):
         return False
     only_waits = report.assessment.applied and report.assessment.working is None
     is_held_up = not (is_new or report.running) and waits_only_for_workers(report.view, report.plans, report.problems)
     if (only_waits or is_held_up) and can_leave_to_operator(report.view, report.plans):  # that waits for hosts as long as it takes
         return True
     return report.ready or report.unhealthy or _needs_user(report) or bool(immutable_changes(report))
+
+
+def _tends_registry(report: Report) -> bool:
+    """Returns True while a Ready cluster still copies, stores or prunes images."""
+    return report.ready and (copying(report.view) or storing_images(report.view) or pruning(report.view))
+
+
+def _remedy_awaits_store(view: ClusterView) -> bool:
+    """Returns True while the remedy for lost data cannot name the newest backup, because the store is still being asked."""
+    return bool(view.without_data) and view.spec.etcd.backup is not None and view.backups is None
 
 
 def _ends_power_command(report: Report, request: RequestStatus | None) -> bool:

@@ -12,6 +12,8 @@ from sealcluster.core.custom_cas import CustomCAs
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.plan import Problem
 from sealcluster.core.ports import PKI, Certs
+from sealcluster.core.retired_keys import fingerprint, is_retired
+from sealcluster.core.state import StateRecord
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.pki.chains import to_pem
 from sealcluster.pki.custom import NEXT_CA, check_custom, check_successor, read_custom, refusal
@@ -32,7 +34,7 @@ async def observe_custom_cas(known: Knowledge) -> CustomCAs:
         for name, secret in secrets.items():
             given[name] = await _read(known, name, secret)
         if pki is not None:
-            _check_rotation(certs, pki, given, signing)
+            _check_rotation(certs, known.state, pki, given, signing)
         check_custom(given, datetime.fromtimestamp(known.ports.clock.now(), UTC))
     except TerminalError as error:
         problem = Problem(error.reason, error.message, remedy=error.remedy, cluster=True)
@@ -50,7 +52,7 @@ async def _read(known: Knowledge, name: str, secret: str) -> Pair:
     return certificate, key
 
 
-def _check_rotation(certs: Certs, pki: PKI, given: Mapping[str, Pair], signing: Mapping[str, str]) -> None:
+def _check_rotation(certs: Certs, state: StateRecord, pki: PKI, given: Mapping[str, Pair], signing: Mapping[str, str]) -> None:
     """Raise TerminalError unless each custom CA has a successor from the user, with a key that the cluster never had."""
     for name in signing:
         if name not in given:
@@ -64,3 +66,5 @@ def _check_rotation(certs: Certs, pki: PKI, given: Mapping[str, Pair], signing: 
             raise refusal(name, "it has the key of a CA that SealCluster has made for this cluster", NEXT_CA)
         if any(certs.succeeds(present, to_pem(new.chain[:1])) for present in stored):
             raise refusal(name, "the last rotation has retired it", NEXT_CA)
+        if is_retired(state, fingerprint(new.key_pem.decode())):
+            raise refusal(name, "a rotation has retired its key", NEXT_CA)

@@ -145,7 +145,8 @@ class Engine:
         while await self._guard.review(self._observer.view({})):
             pass
         await self._observer.reach.test_once(self._observer.view({}), self._observer.port)
-        if backups and self._observer.backup_store.due(self._observer.desired):
+        needs_backups = backups or bool(self._observer.view({}).without_data)  # the remedy names the newest one
+        if needs_backups and self._observer.backup_store.due(self._observer.desired):
             await self._observer.observe_backups()
         plans = self._planner.plans(self._observer.view({}))
         self._observer.to_drain = _hosts_to_drain(plans)

@@ -96,10 +96,13 @@ class KeyReader:
     def _files_by_host(self, view: ClusterView) -> dict[str, keys_of_hosts.Files]:
         """Return the key files by host, beginning with the host that has the newest generation.
 
-        Hosts that have nothing but the records' keys are listed without files.
+        Hosts that have nothing but the records' keys, or retired ones, are listed without files.
         """
         hosts = sorted(witnesses(view), key=_generation_number, reverse=True)
-        return {host.name: self._files_of(host.name) or {} for host in hosts}
+        assert view.pki is not None
+        succeeds = self._observer.ports.certs.succeeds
+        read = {host.name: self._files_of(host.name) or {} for host in hosts}
+        return {name: keys_of_hosts.without_retired_keys(files, view.state, view.pki, succeeds) for name, files in read.items()}
 
 
 def _generation_number(host: HostView) -> int:

@@ -13,12 +13,30 @@ from sealcluster.core.authorities import Pair, certificates, keys
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.key_files import ENCRYPTION_FILE, IN_USE, SERVICE_ACCOUNT_FILES, SUCCESSORS, pair_in, registry_password_in
 from sealcluster.core.ports import PKI
+from sealcluster.core.retired_keys import fingerprint, is_retired
+from sealcluster.core.state import StateRecord
 from sealcluster.pki.encryption import check_encryption, encryption_keys, key_in_use, with_keys_of
 
 Files = Mapping[str, str]
 """The key files of one host: text by path."""
 Succeeds = Callable[[Pair, str], bool]
 """Tells whether a CA is the successor of the one with this certificate, as `Certs.succeeds` does."""
+
+
+def without_retired_keys(files: Files, state: StateRecord, pki: PKI, succeeds: Succeeds) -> Files:
+    """Return a host's files without those whose keys a rotation has retired. They are neither unknown, nor ever imported.
+
+    Earlier releases recorded no fingerprints. The link of the present CA then tells of the last rotation.
+    """
+    successor = pair_in(files, SUCCESSORS["ca"])
+    newest = successor if _ca_keys(successor) else pair_in(files, IN_USE["ca"])
+    is_ours = set(_ca_keys(newest)) <= set(_ca_keys(pki.ca))
+    is_predecessor = not is_ours and succeeds(pki.ca, certificates(newest)[0])
+    if is_predecessor or is_retired(state, fingerprint(newest[1])):
+        return {}
+    if is_retired(state, fingerprint(files.get(SERVICE_ACCOUNT_FILES[1], ""))):
+        return {path: text for path, text in files.items() if path not in SERVICE_ACCOUNT_FILES}
+    return files
 
 
 def unknown_keys(pki: PKI, hosts: Mapping[str, Files], succeeds: Succeeds, *, edited: bool) -> dict[str, list[str]]:

@@ -292,7 +292,7 @@ def _host_view(known: Knowledge, name: str, now: float) -> HostView:
         missing_certificates=observation.missing_certificates,
         soonest_expiry=observation.expiry,
         kubelet_expiry=observation.kubelet_expiry,
-        kubelet_of_former_authority=observation.kubelet_of_former_authority,
+        kubelet_of_other_authority=observation.kubelet_of_other_authority,
         clock=None if observation.clock is None else observation.clock + now - observation.observed_at,
         renewals=observation.renewals,
         failures=observation.failures,

@@ -83,7 +83,7 @@ class Observation:
     missing_certificates: tuple[str, ...] = ()
     expiry: float | None = None
     kubelet_expiry: float | None = None
-    kubelet_of_former_authority: bool = False
+    kubelet_of_other_authority: bool = False
     renewals: Mapping[str, float] = field(default_factory=dict)
     manifests: Mapping[str, tuple[str | None, float, float]] = field(default_factory=dict)
     """The digest of each static pod's manifest, and when that digest was first and last observed, by file name.

@@ -17,15 +17,15 @@ log = logging.getLogger("sealcluster.engine")
 
 
 def _check_kubelet(known: Knowledge, observation: Observation) -> None:
-    """Note in the observation when the kubelet's certificate expires, and whether the former CA has signed it."""
+    """Note in the observation when the kubelet's certificate expires, and whether another CA has signed it."""
     observation.kubelet_expiry = None
-    observation.kubelet_of_former_authority = False
+    observation.kubelet_of_other_authority = False
     pem = observation.facts.kubelet_certificate if observation.facts is not None else None
     if not pem or known.pki is None:
         return
     try:
         observation.kubelet_expiry = known.ports.certs.expiry(pem)
-        observation.kubelet_of_former_authority = known.ports.certs.is_of_former_authority(known.pki, pem)
+        observation.kubelet_of_other_authority = known.ports.certs.is_of_other_authority(known.pki, pem)
     except TerminalError as error:  # the file is the kubelet's own, and its Node shows whether it can use it
         log.debug("reading the certificate of a kubelet: %s", error)
 

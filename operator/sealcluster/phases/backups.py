@@ -73,7 +73,10 @@ class StoreBackups(Phase):
             return
         backup = next_backup(view)
         keys = keys_digest(view.pki)
-        assert backup is not None
+        assert backup is not None and view.backups is not None
+        newest = next(iter(view.backups.found), None)
+        if newest is not None and backup.snapshot.revision < newest.revision:  # somebody has restored etcd by hand
+            await context.executor.update_state(lambda state: state.with_step_back(newest.stored))
         await context.executor.save_backup(backup.host, backup.snapshot, _records(view, backup))
         await context.executor.update_state(lambda state: replace(state, backed_up_keys=keys))
 

@@ -46,6 +46,7 @@ from sealcluster.rules.disruption import is_stopping, reason_not_to_disrupt
 from sealcluster.rules.distribute_rootfs import rootfs_ready
 from sealcluster.rules.gate import Gate
 from sealcluster.rules.kubeadm_inputs import certificate_policy, with_present_names
+from sealcluster.rules.retired_keys import hosts_with_retired_keys
 
 ISSUE = ActionType("issue", "issue certificates", Stops.NOTHING)
 RENEW = ActionType("renew", "renew certificates", Stops.NOTHING, permit=UPKEEP.also_during(*WITHOUT_ETCD, Activity.MISSING_DATA))
@@ -152,14 +153,15 @@ class Certificates(Phase):
     def _renew(self, view: ClusterView, host: HostView) -> Action:
         """Plan the renewal of a joined host's certificates.
 
-        It stops nothing, but waits like the restart that follows it, until the certificates are about to expire.
+        It stops nothing, but waits like the restart that follows it, unless the certificates are about to expire or retired.
         """
         if host.missing_certificates:
             why = _describe_missing(host.missing_certificates)
         else:
             why = f"two thirds of their life have passed: {short_list(certificates_to_renew(view, host), most=2)}"
         waiting_for = wrong_clock(view)
-        if not waiting_for and not expires_soon(view, host):
+        is_urgent = expires_soon(view, host) or host in hosts_with_retired_keys(view)
+        if not waiting_for and not is_urgent:
             waiting_for = _renewal_waits_for(view, host)
         return Action(self.name, RENEW, host.name, why=why, waiting_for=waiting_for)
 
@@ -225,7 +227,7 @@ class Certificates(Phase):
         # their link to the former CA (see `core.authorities`).
         keeps_authorities = host in hosts_with_old_authorities(view) and renewal
         authorities = () if keeps_authorities else authority_files(pki)
-        key_set = new_key_set(pki, renewal=renewal)
+        key_set = new_key_set(pki, host, renewal=renewal)
         identity = digest(config, key_set) if key_set else digest(config)
         op = GenerateCSRs(paths.rootfs(view.name), config, authorities, key_set, ecdsa=creates_ecdsa_keys(view, host))
         job = Job(REQUESTS_JOB, identity, op, timeout=120)

@@ -81,9 +81,10 @@ from sealcluster.rules.etcd.restore_checks import (
     second_cluster_problems,
 )
 from sealcluster.rules.host_removal import ETCD_JOB, ETCD_JOBS, out_of_reach, request_to_remove
-from sealcluster.rules.names import ETCD_RESTORE, PULL_IMAGES, REACHABLE_API_SERVER, running_job
+from sealcluster.rules.names import ETCD_RESTORE, PULL_IMAGES, REACHABLE_API_SERVER, REPLACE_AUTHORITIES, running_job
 from sealcluster.rules.node_addresses import at_rest, cannot_stay
 from sealcluster.rules.requests import REFUSE, reason_for_final_refusal, refuse, remedy_after_refusal, requested
+from sealcluster.rules.retired_keys import hosts_with_retired_keys
 
 BEGIN = ActionType("begin", "begin to restore etcd", Stops.CLUSTER)
 PREPARE = ActionType("prepare", "prepare the restore", Stops.NOTHING)
@@ -222,6 +223,9 @@ def _reason_not_to_begin(view: ClusterView, request: str) -> Wait | None:
             return waits.for_person(f"the missing data of {host.name}", host.name)
         if cannot_stay(view, host) and not host.set_aside:
             return waits.for_step(f"{host.name} to move to its new address", "move-hosts", host.name, "move")
+    for host in hosts_with_retired_keys(view):
+        if not view.restoring and not view.failing(host):  # its member may refuse the others' certificates, and ours
+            return waits.for_step(f"{host.name} to get the present keys", REPLACE_AUTHORITIES, host.name)
     if any(action.phase == ETCD_RESTORE and action.type in (RETURN, RESTORE) for action in view.running.values()):
         return waits.for_time("the data of the running restore to be in place")
     if earlier_version(view, request):
@@ -530,7 +534,7 @@ def _record_cluster_id(view: ClusterView, _action: Action, state: StateRecord) -
     source_name, _ = parse_request(state.restore.request)
     facts = view.hosts[source_name].facts
     assert facts is not None and facts.etcd is not None
-    return replace(state, init=replace(state.init, etcd_cluster_id=facts.etcd.cluster_id))
+    return replace(state.with_step_back(view.now), init=replace(state.init, etcd_cluster_id=facts.etcd.cluster_id))
 
 
 def _record_end(view: ClusterView, _action: Action, state: StateRecord) -> StateRecord:

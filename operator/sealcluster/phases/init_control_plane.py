@@ -205,6 +205,8 @@ class InitControlPlane(Phase):
         def with_success(state: StateRecord) -> StateRecord:
             made = state.made_from or made_from(view.spec)  # a release that did not record it began the attempt
             init = replace(state.init, etcd_cluster_id=etcd_cluster_id, ca_hash=view.ca_hash)
+            if view.rebuilding:
+                state = state.with_step_back(view.now)
             return replace(state, init=init, made_from=made, rebuild="")
 
         await context.executor.update_state(with_success)

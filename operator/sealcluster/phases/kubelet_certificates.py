@@ -132,7 +132,7 @@ def _why_replace(view: ClusterView, host: HostView) -> str | None:
     if kubelet_expired(view, host):
         return "they have expired"
     if kubelet_fell_back(view, host):
-        return "the old CA signed them"
+        return "another CA than the cluster's signed them"
     has_failed = any(symptom.subject == KUBELET for symptom in host.symptoms)
     if has_failed and host.kubelet_expiry is None and not host.foreign and not host.node_missing:
         return "its client certificate is missing or damaged"

@@ -27,7 +27,8 @@ from sealcluster.core.permits import CLUSTER_WORK, Input
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports import PKI
 from sealcluster.core.requests import retirement_value
-from sealcluster.core.service_account_keys import Stage, stage_of, with_successor_signing, without_former_key
+from sealcluster.core.retired_keys import fingerprint, fingerprints_of_authorities, with_retired
+from sealcluster.core.service_account_keys import Stage, signing_key, stage_of, with_successor_signing, without_former_key
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
@@ -60,12 +61,18 @@ from sealcluster.rules.kubeadm_inputs import certificate_policy
 from sealcluster.rules.names import REACHABLE_API_SERVER, REPLACE_AUTHORITIES
 from sealcluster.rules.registry_access import reason_to_wait_for_registry
 from sealcluster.rules.requests import REFUSE, reason_for_final_refusal, refuse, remedy_after_refusal, requested
+from sealcluster.rules.retired_keys import hosts_with_retired_keys
 
+_PERMIT = CLUSTER_WORK.also_during(Activity.REMOVAL).without(Input.HOST_FILES)
 CREATE = ActionType("create", "create new CAs", Stops.NOTHING)
 CONTINUE = ActionType("continue", "add the request to the running rotation", Stops.NOTHING)
 RENEW = ActionType("renew", "renew the kubelet's certificates", Stops.NOTHING)
 RETIRE = ActionType("retire", "drop the old CAs", Stops.NOTHING)
 TRUST = ActionType("trust", "change to the new CAs", Stops.ETCD)
+TRUST_AGAIN = ActionType(
+    "trust-again", "replace retired keys", Stops.ETCD, permit=_PERMIT.also_during(Activity.DATA_LOSS, Activity.MISSING_DATA)
+)
+"""The same on a host that has gone back in time, perhaps together with etcd's data."""
 RESUME = ActionType("resume", "continue the rotation of all keys", Stops.NOTHING)
 SIGN = ActionType("sign", "sign tokens with the new key", Stops.NOTHING)
 LOAD = ActionType("load", "restart with the new service-account key", Stops.API_SERVER)
@@ -78,7 +85,7 @@ class ReplaceAuthorities(Phase):
 
     name = REPLACE_AUTHORITIES
     title = "rotating the CAs"
-    permit = CLUSTER_WORK.also_during(Activity.REMOVAL).without(Input.HOST_FILES)
+    permit = _PERMIT
     milestone = True
     serves_requests = True
     changes_nodes = True
@@ -108,18 +115,29 @@ class ReplaceAuthorities(Phase):
         joining = rotation_start.joining_request(view)
         if joining and is_rotation_under_way(view):
             return self._step(CONTINUE, f"{view.annotations[joining]} was requested")
+        if reverted := hosts_with_retired_keys(view):
+            return PhasePlan(tuple(self._trust_again(view, host, reverted) for host in reverted), total=len(reverted))
+        if with_old_authorities := hosts_with_old_authorities(view):
+            return self._plan_changes(view, with_old_authorities, TRUST)
         if rotating(pki):
             if rotation.running:
                 return self._plan_signing(view, pki) or self._plan_renewals(view, pki)
             return PhasePlan((self._retire(view),), total=1)  # the removal of the former CAs was interrupted
-        with_old_authorities = hosts_with_old_authorities(view)
-        if with_old_authorities:
-            return self._plan_changes(view, with_old_authorities, TRUST)
         if rotation.unfinished and not rotation.running:
             return self._step(FINISH, "all keys are replaced", all_keys.reason_not_to_finish(view))
         if rotation.running or rotation_start.next_request(view):
             return self._plan_creation(view)
         return PhasePlan()
+
+    def _trust_again(self, view: ClusterView, host: HostView, reverted: tuple[HostView, ...]) -> Action:
+        """Plan the change of a reverted host to the present keys. It waits for nothing to be healthy, which may need this change.
+
+        All such hosts get their certificates first, because it refuses the old ones afterwards.
+        """
+        peers = (other for other in reverted if not view.failing(other))
+        wait = next((waits.certificates(each.name) for each in (host, *peers) if each.missing_certificates), None)
+        why = "it has gone back to before a rotation"
+        return Action(self.name, TRUST_AGAIN, host.name, why=why, waiting_for=wait, urgent=True, repairs=True, job=TRUST_JOB)
 
     def _plan_creation(self, view: ClusterView) -> PhasePlan:
         """Plan the new CAs, unless the user has yet to supply a suitable one."""
@@ -192,7 +210,7 @@ class ReplaceAuthorities(Phase):
         return Problem(Reason.AWAITING_APPROVAL, text, phase=self.name, remedy=remedy, cluster=True)
 
     def _renew_kubelets(self, view: ClusterView, hosts: list[HostView], unrenewed: str | None) -> Iterator[Action]:
-        """Yield the renewal of each of these kubelets. A few run at a time, and none while another Node is not Ready.
+        """Yield the renewal of each of these kubelets. A few run at a time, and no Ready one while another Node is not Ready.
 
         If something is wrong, it must not reach every host. All of them wait for `unrenewed`, a control-plane host that
         may still use certificates of the former CA, which a renewed kubelet would refuse.
@@ -211,7 +229,7 @@ class ReplaceAuthorities(Phase):
                 waiting_for = REACHABLE_API_SERVER
             elif unrenewed is not None:
                 waiting_for = waits.certificates(unrenewed)
-            elif unready is not None and unready != host.name:
+            elif unready is not None and view.has_ready_node(host):
                 waiting_for = waits.node(unready)
             elif needs_a_slot and free_slots <= 0:
                 waiting_for = waits.for_time("another host")
@@ -261,6 +279,7 @@ class ReplaceAuthorities(Phase):
         elif action.type is RESUME:
             await rotation_start.resume(context, view, pki)
         elif action.type is SIGN:
+            await executor.update_state(lambda state: with_retired(state, [fingerprint(signing_key(pki.sa))]))
             await executor.replace_pki(replace(pki, sa=with_successor_signing(pki.sa)))
         elif action.type is LOAD:
             load = LoadServiceAccountKeys(service_account_files(pki))
@@ -272,6 +291,7 @@ class ReplaceAuthorities(Phase):
         elif action.type is RETIRE:
             if view.state.rotation.all_keys:
                 await _end_stored_tokens(context, pki)
+            await executor.update_state(lambda state: with_retired(state, fingerprints_of_authorities(pki)))
             await _record(context, running=False)
             await executor.replace_pki(replace(without_former(pki), sa=without_former_key(pki.sa)))
         elif action.type is FINISH:

@@ -102,8 +102,8 @@ class Certificates:
         times = {leaf.name: _renewal(found[leaf.name], loaded.authority(leaf.ca)) for leaf in _leaves(node, policy) if leaf.name in found}
         return {name: time for name, time in times.items() if time is not None}
 
-    def is_of_former_authority(self, pki: PKI, pem: str) -> bool:
-        return replaced(pki) and not is_signed_by(pem, _loaded(pki).ca)
+    def is_of_other_authority(self, pki: PKI, pem: str) -> bool:
+        return not is_signed_by(pem, _loaded(pki).ca)
 
     def kubeconfig_renewal(self, pki: PKI, text: str) -> float | None:
         """When the client certificate in an admin kubeconfig is to be renewed. None if it ends with its CA, or if somebody else wrote the text."""

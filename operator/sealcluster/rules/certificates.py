@@ -10,11 +10,12 @@ from sealcluster.core.authorities import AUTHORITY_PATHS, certificates, in_use, 
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import ROOTFS_PARTS_JOB
-from sealcluster.core.key_files import successor_files
+from sealcluster.core.key_files import SERVICE_ACCOUNT_FILES, successor_files
 from sealcluster.core.ops import File
 from sealcluster.core.ports import PKI
 from sealcluster.core.renewal import is_due
 from sealcluster.core.requests import UNLESS_RUNNING, retirement_value
+from sealcluster.core.retired_keys import is_retired
 from sealcluster.core.service_account_keys import Stage, stage_of
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.documents import allows_ecdsa_keys, render_csr
@@ -72,13 +73,14 @@ def has_other_service_account_key(host: HostView, pki: PKI) -> bool:
     return found is not None and found.actual != digest_of(wanted)
 
 
-def new_key_set(pki: PKI, *, renewal: bool) -> str:
+def new_key_set(pki: PKI, host: HostView, *, renewal: bool) -> str:
     """Return the name of the new leaf keys that a host's next certificates are for; empty if it keeps its keys.
 
     A new CA must never certify a key that is older than itself: a server shows its certificate to whoever has copied
-    the key. A host that has not joined may have such keys even after the rotation.
+    the key. After the rotation, only a valid certificate proves that a key is new: the host may have been reverted.
     """
-    may_have_older_keys = rotating(pki) if renewal else replaced(pki)
+    has_certified_keys = renewal and not host.missing_certificates
+    may_have_older_keys = rotating(pki) if has_certified_keys else replaced(pki)
     return digest(in_use(without_former(pki).ca)[0])[-16:] if may_have_older_keys else ""
 
 
@@ -130,11 +132,25 @@ def pending_restart_digest(host: HostView) -> str | None:
 
 
 def hosts_with_old_authorities(view: ClusterView) -> tuple[HostView, ...]:
-    """Return the reachable, joined control-plane hosts that still use CAs which the cluster has replaced."""
-    if view.pki is None or not _new_authority_digests(view.pki):
+    """Return the reachable, joined control-plane hosts that use CAs or a service-account key which the cluster has replaced."""
+    if view.pki is None or not replaced(view.pki):
         return ()
     observed = [host for host in view.control_plane if host.facts is not None and view.joined(host)]
-    return tuple(host for host in observed if not _uses_current_authorities(host, view.pki))
+    return tuple(host for host in observed if _has_retired_files(view, host) or not _uses_current_authorities(host, view.pki))
+
+
+def _has_retired_files(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host has retired keys, or has not restarted since they were replaced. That also counts during a later rotation."""
+    return host.unfinished(TRUST_JOB) or any(has_retired_file(view, host, path) for path in (*AUTHORITY_PATHS, SERVICE_ACCOUNT_FILES[1]))
+
+
+def has_retired_file(view: ClusterView, host: HostView, path: str) -> bool:
+    """Return whether this file of the host holds a retired CA or key, and the records have another one."""
+    assert view.pki is not None and host.facts is not None
+    found = host.facts.files.get(path)
+    if found is None or not is_retired(view.state, found.actual or ""):
+        return False
+    return all(found.actual != digest_of(file) for file in authority_files(view.pki))
 
 
 def is_rotation_under_way(view: ClusterView) -> bool:
@@ -226,14 +242,19 @@ def successor_digest(pki: PKI) -> str:
 
 
 def kubelet_fell_back(view: ClusterView, host: HostView) -> bool:
-    """Return whether a kubelet that had a certificate of the new CA has renewed it with the former CA.
+    """Return whether a kubelet has a certificate of another CA than the cluster's, and no rotation is about to replace that.
 
-    The cluster signs with the former CA until the control plane has changed, which may take months.
+    It may have renewed it with the former CA, which signs until the control plane has changed. Or its host, or the control
+    plane, has gone back to before a rotation.
     """
     if view.pki is None or host.facts is None:
         return False
-    if not host.kubelet_of_former_authority or not view.joined(host):
+    if not host.kubelet_of_other_authority or not view.joined(host):
         return False
     if rotating(view.pki):
         return host.done(KUBELET_TRUST_JOB, successor_digest(view.pki))
-    return True
+    if replaced(view.pki):
+        return True
+    may_have_own_signer = view.state.adopted or "client-ca-file" in view.spec.kubeadm.api_server_flags
+    is_of_later_ca = host.done(KUBELET_TRUST_JOB) or not may_have_own_signer
+    return is_of_later_ca and view.cluster.reachable  # otherwise it may be the records that have gone back

@@ -21,6 +21,7 @@ from sealcluster.rules.lost_claims import lost_claims
 from sealcluster.rules.power.messages import power_warnings
 from sealcluster.rules.registry_access import registry_warnings
 from sealcluster.rules.repair_halt import halt_warnings
+from sealcluster.rules.retired_keys import retired_key_warnings
 from sealcluster.rules.rollout.flag_check import unchecked_flags
 from sealcluster.rules.rollout.removed_apis import removed_apis
 from sealcluster.rules.taints import taint_warnings
@@ -42,6 +43,7 @@ def status_warnings(view: ClusterView) -> tuple[str, ...]:
 
 
 def _warnings(view: ClusterView) -> Iterator[str]:
+    yield from retired_key_warnings(view)
     yield from power_warnings(view)
     yield from halt_warnings(view)
     yield from clock_warnings(view)

@@ -55,7 +55,8 @@ def follow_remedy(fleet, name, request):
     """Wait for Ready, and make this request if the status asks for it. Beside a quorum, an empty member may also catch up by itself."""
 
     def asked():
-        return re.search(rf"sealcluster\.io/{request}=[^\s;]+", fleet.condition("Stalled", name)["message"])
+        # Nobody has filled the empty member again, so its data are not the way.
+        return re.search(rf"sealcluster\.io/{request}=(?!\S+/data-)[^\s;]+", fleet.condition("Stalled", name)["message"])
 
     found = fleet.told("Ready or a remedy", lambda: asked() or fleet.is_ready(name), 300, name)
     if found is not True:

@@ -127,3 +127,18 @@ def test_a_running_cluster_changes_to_the_ca_only_by_a_rotation_and_warns_of_its
         assert "does not use the CA" not in status(sim)
 
     simulate(cluster("m1"), scenario)
+
+
+@pytest.mark.thorough
+def test_the_cluster_stops_with_its_ca_and_the_status_says_so():
+    async def scenario(sim):
+        supply(sim, issue("short", ROOT, days=40))
+        await sim.settled()
+        await sim.operators[-1].kill()
+        await asyncio.sleep(40 * 86400)
+        sim.start()
+        await asyncio.sleep(120)
+        assert not sim.last.view.cluster.reachable
+        assert "caSecretRef has expired" in status(sim)
+
+    simulate(custom("m1"), scenario, limit=41 * 86400)

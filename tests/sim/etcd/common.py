@@ -47,6 +47,11 @@ def command_in(message):
     return dict(re.findall(r"(sealcluster\.io/\S+?)=([^\s;]+)", message))
 
 
+def way(message, words):
+    """The annotations of the way with these words, among those that the message offers."""
+    return command_in(message[message.index(words) :].partition(";")[0])
+
+
 def shown(sim, annotation):
     """Values and states of this annotation in `status.requests`."""
     requests = status_of(sim.last, SealClusterStatus()).requests or ()

@@ -13,10 +13,10 @@ from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.errors import TransientError
 from sealcluster.core.state import DataRecord
 from sealcluster.engine.monitors.data_identity import DataMonitor
-from sim.etcd.common import MINUTE, annotate, command_in, has, restore, snapshot, stalled, write
+from sim.etcd.common import MINUTE, annotate, command_in, has, restore, snapshot, stalled, way, write
 from sim.etcd.test_backups import backed_up, begin, in_store
 from sim.simulate import cluster, simulate
-from simulator.lost_data import save_disks, start_empty
+from simulator.lost_data import refill, save_disks, snapshot_vms, start_empty
 from simulator.model.workload import ModelWorkload
 from simulator.simulation import released
 
@@ -243,7 +243,7 @@ def test_older_data_stay_older_when_their_revision_has_caught_up(hosts):
         await stop_operator(sim)
         sim.model.reboot(sim.machine("m1"))
         sim.start()
-        assert command_in(await assert_named_and_left_alone(sim, 2)) == {RESTORE_ANNOTATION: "m1/data"}
+        assert way(await assert_named_and_left_alone(sim, 2), "keep the running data") == {RESTORE_ANNOTATION: "m1/data"}
         await restore(sim, "m1/data")
         await sim.settled()
         assert "w3" in sim.nodes()
@@ -266,8 +266,40 @@ def test_no_write_is_lost_when_the_right_disk_replaces_an_old_copy(minutes, is_m
         if is_mount:
             sim.machine("m1").mounts["/var/lib/etcd"] = None
         if needs_confirmation:
-            annotate(sim, command_in(await assert_named_and_left_alone(sim, 3)))
+            annotate(sim, way(await assert_named_and_left_alone(sim, 3), "the right disk is back"))
         await sim.settled(10 * MINUTE)
         assert has(sim, "after-the-snapshot")
 
     simulate(guarded("m1"), scenario)
+
+
+def test_an_etcd_that_was_filled_again_is_kept_once_that_is_confirmed():
+    async def scenario(sim):
+        await sim.settled()
+        write(sim, "refilled")
+        refill(sim.model, [sim.machine("m1")])
+        offered = way(await stalled(sim, "data-0a1b2c3d"), "if you have filled it again")
+        annotate(sim, {RESTORE_ANNOTATION: "m1/data"})
+        await assert_named_and_left_alone(sim, 1)
+        assert [command_in(each.remedy) for each in sim.last.problems if "from m1/data" in each.message] == [offered]
+        annotate(sim, offered)
+        await sim.settled()
+        assert has(sim, "refilled")
+        assert sim.last.view.state.data.uid == "0a1b2c3d-refilled"
+
+    simulate(guarded(*SMALL), scenario)
+
+
+def test_a_backup_that_is_newer_than_a_reverted_vm_is_offered_and_outlasts_another_choice():
+    async def scenario(sim):
+        revert = snapshot_vms(sim.model, [sim.machine("m1")])
+        await asyncio.sleep(15 * MINUTE)
+        (newest,) = in_store(sim)
+        revert()
+        message = await stalled(sim, f"/{newest.name} --identity FILE --rebuild")
+        annotate(sim, way(message, "keep the running data"))
+        await sim.settled()
+        await asyncio.sleep(25 * MINUTE)
+        assert in_store(sim)[1:] == [newest]
+
+    simulate(backed_up("m1", keep=1), scenario, prepare=begin)

@@ -24,12 +24,6 @@ from simulator.true_ready import TrueReady, hosts_in_service
 keys_in = lru_cache(maxsize=64)(encryption_keys)
 
 
-@lru_cache(maxsize=256)
-def _accepts(ca: str, certificate: str) -> bool:
-    content = certificate_texts.read(certificate)
-    return certificate_texts.identity(ca) in (content["issuer"], content["link"])
-
-
 class Checks:
     """Remembers what it has seen, because a loss shows only against the past."""
 
@@ -64,7 +58,7 @@ class Checks:
             return
         if self.storage is not None:
             self.storage.tick()
-        members = self._members(kube)
+        members = [machine for machine in self._members(kube) if machine.name not in kube.reverted]
         servers = [m for m in members if self._sim.model.control_planes.api_up(m, kube, self._sim.model.now())]
         self._record(self._second_etcd(servers))
         self._record(self._lost_keys(servers))
@@ -130,9 +124,9 @@ class Checks:
     def _refused_certificates(members: list[Machine], servers: list[Machine]) -> Iterator[str]:
         for server in servers:
             for machine in members:
-                if not _accepts(server.files.text(f"{PKI}/ca.crt"), machine.files.text(KUBELET_CERTIFICATE)):
+                if not certificate_texts.accepts(server.files.text(f"{PKI}/ca.crt"), machine.files.text(KUBELET_CERTIFICATE)):
                     yield f"the API server on {server.name} refuses the kubelet on {machine.name}"
-                if not _accepts(machine.files.text(KUBELET_AUTHORITY), server.files.text(API_SERVER_CERTIFICATE)):
+                if not certificate_texts.accepts(machine.files.text(KUBELET_AUTHORITY), server.files.text(API_SERVER_CERTIFICATE)):
                     yield f"the kubelet on {machine.name} refuses the API server on {server.name}"
 
     def _displaced_backup(self) -> Iterator[str]:

@@ -33,6 +33,7 @@ BETWEEN_RETRIES = 120.0
 RELUCTANCE = 60.0
 """Seconds for which the administrator keeps a maintenance that the status names, because it may only tell of its progress."""
 _ANNOTATION = re.compile(r'(sealcluster\.io/[a-z-]+)(?:=|: ")([^\s;"]+)')
+_IF_REFILLED = re.compile(r"only if you have filled it again[^;]*")
 _COMMANDS: dict[str, Callable[[Administrator, Report, str], tuple[str, str]]] = {
     r"--acknowledge-data ([^\s;]+)": lambda _admin, _report, value: (ACKNOWLEDGE_DATA_ANNOTATION, value),
     r"--acknowledge-lost ([^\s;]+)": lambda _admin, _report, value: (ACKNOWLEDGE_LOST_ANNOTATION, value),
@@ -103,6 +104,7 @@ def follow(admin: Administrator, report: Report, problem: Problem) -> None:
     remedy = written_for(admin.manager.in_charge, problem.remedy)
     if IF_OFF in remedy and admin.sim.bmcs.has_power(problem.host):
         remedy = remedy.partition(IF_OFF)[0]
+    remedy = _IF_REFILLED.sub("", remedy)
     asked = _requests_in(admin, report, remedy)
     if problem.reason is Reason.ADD_ON_NEEDS_CONSENT:
         entry_edits.consent(admin.sim, admin.rng, admin.spec["images"], problem)

@@ -7,7 +7,20 @@ from dataclasses import dataclass
 
 from sealcluster.api.remedies import ManagedBy
 from simulator.day_two.administrator import Administrator
-from simulator.day_two.operations import applications, disks, drift, faults, hosts, inputs, planned_work, power, records, requests, updates
+from simulator.day_two.operations import (
+    applications,
+    disks,
+    drift,
+    faults,
+    hosts,
+    inputs,
+    planned_work,
+    power,
+    records,
+    requests,
+    reverts,
+    updates,
+)
 from simulator.day_two.scenario import Cluster, Origin
 
 _WITH_IMAGES = (Origin.PLAIN, Origin.FLANNEL, Origin.BUILT_IN)
@@ -112,6 +125,9 @@ OPERATIONS: dict[str, Operation] = {
     "new-pod": Operation(records.replace_pod),
     "replayed-annotations": Operation(records.replay_annotations, managers=_OPERATORS),
     "old-records": Operation(records.old_records, weight=2),
+    # steps back in time
+    "reverted-vm": Operation(reverts.revert_vm, once=True, weight=0.3),
+    "restore-by-hand": Operation(reverts.restore_by_hand, once=True, weight=0.3),
     # faults
     "drift": Operation(drift.run_playbook, weight=2),
     "power-loss": Operation(faults.lose_power, weight=2),

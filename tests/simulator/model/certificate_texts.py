@@ -55,6 +55,17 @@ def key_ids(text: str) -> tuple[str, ...]:
     return tuple(identity("".join(body.split()))[:16] for body in bodies)
 
 
+@lru_cache(1024)
+def accepts(trusted: str, certificate: str) -> bool:
+    """Tell whether one of these CAs has signed the certificate or its link."""
+    try:
+        content = read(certificate)
+    except ValueError:  # it is missing or damaged
+        return False
+    each_ca = re.findall(r"-----BEGIN [^-]+-----[^-]+-----END [^-]+-----\n", trusted)
+    return any(identity(ca) in (content["issuer"], content["link"]) for ca in (trusted, *each_ca))
+
+
 def ca_hash(pem: str) -> str:
     """CA hash that kubeadm's discovery compares."""
     return f"sha256:{identity(pem)}"

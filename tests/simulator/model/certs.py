@@ -9,7 +9,7 @@ from functools import lru_cache
 from typing import Any
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core.authorities import certificates, in_use, keys, replaced
+from sealcluster.core.authorities import certificates, in_use, keys
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import PKI, CertificatePolicy, NodeIdentity
 from sealcluster.core.renewal import renewal_time
@@ -43,6 +43,11 @@ def _signing_ca(pair: tuple[str, str]) -> dict[str, Any]:
         return certificate_texts.read(certificates(pair)[len(keys(pair)) - 1])
     except (ValueError, IndexError):
         raise TerminalError("reading a CA: tls.crt is not a PEM CA certificate", reason=Reason.PKI_INVALID) from None
+
+
+def _end_of_issuer(pki: PKI, name: str) -> float:
+    """When the CA of this leaf certificate ends. Only a user's CA ever does."""
+    return float(_signing_ca(getattr(pki, _ISSUER.get(name, "ca"))).get("expires", "inf"))
 
 
 class ModelCerts:
@@ -106,7 +111,7 @@ class ModelCerts:
         self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, requests: Mapping[str, str], now: float
     ) -> dict[str, str]:
         """Sign the requests of a kubelet."""
-        validity = {"begins": now, "expires": now + policy.validity_seconds}
+        validity = {"begins": now, "expires": min(now + policy.validity_seconds, _end_of_issuer(pki, "client"))}
         return {
             name: certificate_texts.write("CERTIFICATE", name=name, node=node.name, **self._signature(pki, name), **validity)
             for name in requests
@@ -122,26 +127,25 @@ class ModelCerts:
         return {node.name, node.address, *more[name]} if name in more else set()
 
     def renewals(self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, found: Mapping[str, str]) -> dict[str, float]:
-        """When each of these certificates is to be renewed. The model's certificate authorities never end."""
-        return {name: self._renewal(found[name]) for name in self._names(node) if name in found}
+        """When each of these certificates is to be renewed. Those that end with their CA are left out."""
+        times = {name: self._renewal(found[name], _end_of_issuer(pki, name)) for name in self._names(node) if name in found}
+        return {name: time for name, time in times.items() if time is not None}
 
-    def is_of_former_authority(self, pki: PKI, pem: str) -> bool:
-        """True if the cluster's CA was replaced, and the one that signs now has not signed this certificate."""
-        return replaced(pki) and certificate_texts.read(pem)["issuer"] != self._signature(pki, "client")["issuer"]
+    def is_of_other_authority(self, pki: PKI, pem: str) -> bool:
+        """True if the CA that signs now has not signed this certificate."""
+        return bool(certificate_texts.read(pem)["issuer"] != self._signature(pki, "client")["issuer"])
 
     def kubeconfig_renewal(self, pki: PKI, text: str) -> float | None:
         """The same for the client certificate in an admin kubeconfig."""
         content = certificate_texts.read(text[text.index("-----BEGIN") :])
         if content["issuer"] != self._signature(pki, "admin.conf")["issuer"] or certificate_texts.identity(in_use(pki.ca)[0]) not in text:
             return 0.0
-        return self._renewal(text[text.index("-----BEGIN") :])
+        return self._renewal(text[text.index("-----BEGIN") :], _end_of_issuer(pki, "admin.conf"))
 
     @staticmethod
-    def _renewal(pem: str) -> float:
+    def _renewal(pem: str, authority_ends: float) -> float | None:
         content = certificate_texts.read(pem)
-        time = renewal_time(content["begins"], content["expires"], float("inf"))
-        assert time is not None
-        return time
+        return renewal_time(content["begins"], content["expires"], authority_ends)
 
     def missing(self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, found: Mapping[str, str], now: float) -> tuple[str, ...]:
         """Names of certificates that are absent, expired, issued by another CA, or lack a subject alternative name."""
@@ -182,7 +186,7 @@ class ModelCerts:
                 **self._signature(pki, name),
                 sans=sorted(self._sans(node, name)),
                 begins=now,
-                expires=now + policy.validity_seconds,
+                expires=min(now + policy.validity_seconds, _end_of_issuer(pki, name)),
             )
         return signed
 
@@ -214,7 +218,7 @@ class ModelCerts:
             name=name,
             **self._signature(pki, "admin.conf"),
             begins=now,
-            expires=now + policy.validity_seconds,
+            expires=min(now + policy.validity_seconds, _end_of_issuer(pki, "admin.conf")),
             sans=[],
         )
         trusted = certificate_texts.identity(in_use(pki.ca)[0])

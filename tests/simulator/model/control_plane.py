@@ -13,7 +13,17 @@ from sealcluster.core.paths import ADDRESS_FILES, ADDRESS_UNIT, PULL_UNIT
 from simulator.model import certificate_texts, etcd_tuning, expiry
 from simulator.model.etcd import EtcdCluster, Member
 from simulator.model.kube import NODE_GRACE, ModelKube, ModelNode
-from simulator.model.machine import API_SERVER_CRASHES, ETCD_DATA, KUBELET_CERTIFICATE, KUBELET_CONF, MANIFESTS, PKI, STRAY, Machine
+from simulator.model.machine import (
+    API_SERVER_CRASHES,
+    ETCD_DATA,
+    KUBELET_AUTHORITY,
+    KUBELET_CERTIFICATE,
+    KUBELET_CONF,
+    MANIFESTS,
+    PKI,
+    STRAY,
+    Machine,
+)
 from simulator.model.network import ADDRESS_PORT, Network
 from simulator.model.pod_network import PodNetwork
 from simulator.model.pods import StaticPods
@@ -322,4 +332,13 @@ class ControlPlanes:
         server = _SERVER.search(machine.files.text(KUBELET_CONF))
         if server is None or self.of(machine) is not kube:
             return False
-        return self.api_at(machine, server.group(1), int(server.group(2)), kube, now)
+        return self._has_trust(machine, kube) and self.api_at(machine, server.group(1), int(server.group(2)), kube, now)
+
+    def _has_trust(self, machine: Machine, kube: ModelKube) -> bool:
+        """True if the kubelet on this machine and an API server accept each other's certificates."""
+        if len(self.by_ca) == 1:  # there has never been another CA
+            return True
+        trusted, own = machine.files.text(KUBELET_AUTHORITY), machine.files.text(KUBELET_CERTIFICATE)
+        servers = filter(None, (self.network.named.get(member.machine) for member in kube.etcd.members.values()))
+        shown = ((server.files.text(f"{PKI}/ca.crt"), server.files.text(expiry.API_SERVER_CERTIFICATE)) for server in servers)
+        return any(certificate_texts.accepts(ca, own) and certificate_texts.accepts(trusted, serving) for ca, serving in shown)

@@ -148,6 +148,8 @@ class ModelKube:
     """When all Secrets were last written again."""
     token_secrets: dict[str, str] = field(default_factory=dict)
     """By Secret with a service-account token: the key that has signed it."""
+    reverted: set[str] = field(default_factory=set)
+    """Machines that have gone back in time. Their old keys are nobody's fault until the cluster is Ready again."""
     pod_tokens: dict[str, tuple[float, dict[str, float]]] = field(default_factory=dict)
     """By machine: when its kubelet started, and until when its pods may use tokens of each key."""
     admins_bound: bool = False

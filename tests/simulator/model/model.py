@@ -92,6 +92,8 @@ class Model:
         kube.admins_bound = version_numbers(version) >= (1, 29)
         if (before := self.control_planes.by_ca.get(ca)) is not None:
             kube.former_etcd = [*before.former_etcd, before.etcd]
+            # Workers may have a later CA than the backup.
+            self.control_planes.by_ca |= {other: kube for other, each in self.control_planes.by_ca.items() if each is before}
         self.control_planes.by_ca[ca] = kube
         return kube
 

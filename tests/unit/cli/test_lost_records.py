@@ -86,7 +86,7 @@ def test_one_address_brings_back_the_very_records_and_keys(cli):
     assert {file.name: file.read_text() for file in (cli.state / "default/pki").iterdir()} == keys
     after = record(cli)
     assert after.data.revision >= before.data.revision
-    after = replace(after, data=replace(after.data, revision=before.data.revision))
+    after = replace(after, data=replace(after.data, revision=before.data.revision, shown_generation=before.data.shown_generation))
     assert replace(after, **{n: getattr(before, n) for n in ("fence", "holder", "generation", "earlier_generations")}) == before
     assert after.current_generation.manager != before.current_generation.manager
     assert steps_since(cli, started) == {"safeguards"}

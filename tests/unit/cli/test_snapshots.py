@@ -41,9 +41,7 @@ def test_a_host_that_fails_is_named_and_the_others_have_theirs(cli):
     assert "default-m3" in done.err
 
 
-def test_a_new_snapshot_goes_to_the_store_and_is_listed_there(cli):
-    cli.machines("a")
-    assert cli.run().code == 0
+def add_store(cli):
     manifest = yaml.safe_load(cli("status", "-o", "yaml").out)
     del manifest["status"]
     store = {"endpoint": "https://s3.example.com", "bucket": "backups", "credentialsSecretRef": {"name": "s3"}}
@@ -52,6 +50,12 @@ def test_a_new_snapshot_goes_to_the_store_and_is_listed_there(cli):
     file = cli.folder / "cluster.yaml"
     file.write_text(yaml.safe_dump_all([manifest, secret]))
     assert cli("apply", "-f", str(file)).code == 0
+
+
+def test_a_new_snapshot_goes_to_the_store_and_is_listed_there(cli):
+    cli.machines("a")
+    assert cli.run().code == 0
+    add_store(cli)
     taken = cli("snapshots", "--take")
     assert (taken.code, taken.err) == (0, "")
     assert "s3://backups/default/" in taken.out

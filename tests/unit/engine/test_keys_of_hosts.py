@@ -9,14 +9,17 @@ import pytest
 from sealcluster.core.authorities import without_former
 from sealcluster.core.key_files import ENCRYPTION_FILE
 from sealcluster.core.ports import PKI
+from sealcluster.core.retired_keys import fingerprints_of_authorities, with_retired
 from sealcluster.core.service_account_keys import with_successor, with_successor_signing, without_former_key
-from sealcluster.engine.keys_of_hosts import unknown_keys, with_keys_of_hosts
+from sealcluster.core.state import StateRecord
+from sealcluster.engine.keys_of_hosts import unknown_keys, with_keys_of_hosts, without_retired_keys
 from sealcluster.pki.authority import is_successor
 from sealcluster.pki.backup_signature import public_key
 from sealcluster.pki.bundle import add_successors, create_pki, create_service_account_key
 from sealcluster.pki.encryption import check_encryption, encryption_keys, key_in_use, new_encryption, new_key, with_key
 from sealcluster.pki.keys import KeyAlgorithm
 from sealcluster.rules.certificates import authority_files
+from tables import table
 
 NOW, YEAR = datetime(2030, 1, 1, tzinfo=UTC), timedelta(days=365)
 
@@ -96,3 +99,20 @@ def test_each_stage_of_the_service_account_key_is_recognised_and_has_its_signer_
             assert with_keys_of_hosts(ours, [on_host(earlier), on_host(later)], is_successor) == later
     signers = list(map(public_key, steps))
     assert signers[0] == signers[1] != signers[2] == signers[3]
+
+
+@table(
+    "ours, theirs, is_recorded, counts",
+    {
+        "the same keys": (2, 2, True, True),
+        "a rotation has not reached it": (1, 0, False, True),
+        "it awaits the last step": (2, 1, True, True),
+        "it is ahead": (2, 4, True, True),
+        "the link tells of the last rotation": (2, 0, False, False),
+        "the fingerprints tell of an earlier one": (4, 0, True, False),
+    },
+)
+def test_the_keys_of_a_reverted_host_do_not_count(stages, ours, theirs, is_recorded, counts):
+    state = with_retired(StateRecord("c"), fingerprints_of_authorities(stages[1]) if is_recorded else ())
+    files = on_host(stages[theirs])
+    assert without_retired_keys(files, state, stages[ours], is_successor) == (files if counts else {})

@@ -117,6 +117,6 @@ def test_the_published_kubeconfig_is_written_twice(former, both):
 def test_certificates_of_the_former_authority_are_told_from_those_of_the_new_one(former, both):
     certs = Certificates(NOW.timestamp, admin_kubeconfig)
     old, new = (create_client(SERVER, load_authority("ca", pki.ca), YEARS, NOW).certificate for pki in (former, both))
-    assert not certs.is_of_former_authority(former, old)
+    assert [certs.is_of_other_authority(former, pem) for pem in (old, new)] == [False, True]
     for pki in (both, without_former(both)):
-        assert [certs.is_of_former_authority(pki, pem) for pem in (old, new)] == [True, False]
+        assert [certs.is_of_other_authority(pki, pem) for pem in (old, new)] == [True, False]

@@ -132,7 +132,7 @@ def _from_backup(
             f"Kubernetes {manifest.version}, etcd revision {manifest.revision}"
         )
         if database is not None:
-            effect = f"everything that was written to its API since {taken} is lost"
+            effect = f"everything that was written to its API since {taken} is lost, and keys that were rotated since are valid again"
         else:
             effect = (
                 f"changes of its spec and hosts since {taken} are missing in the records; "

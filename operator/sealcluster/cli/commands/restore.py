@@ -94,7 +94,7 @@ def _effect(name: str, status: SealClusterStatus, snapshot: str) -> str:
     if revision == 0 and any(row.name == host and Role.CONTROL_PLANE in (row.roles or ()) for row in status.hosts or ()):
         return (
             f"writes that the etcd of {host} had not applied are lost: those of the last moments, or all since it was cut off from the "
-            "others; and the API does not answer for some minutes"
+            "others, went back in time or started empty; and the API does not answer for some minutes"
         )
     for known in status.snapshots or ():
         if known.name == snapshot:

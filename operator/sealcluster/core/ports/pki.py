@@ -99,8 +99,8 @@ class Certs(Protocol):
     def renewals(self, pki: PKI, node: NodeIdentity, policy: CertificatePolicy, found: Mapping[str, str]) -> dict[str, float]:
         """Return when each of the found certificates is to be renewed (see `core.renewal`). Those that end with their CA are left out."""
 
-    def is_of_former_authority(self, pki: PKI, pem: str) -> bool:
-        """True if the cluster's CA was replaced, and the one that signs now has not signed this certificate."""
+    def is_of_other_authority(self, pki: PKI, pem: str) -> bool:
+        """True if the CA that signs now has not signed this certificate."""
 
     def kubeconfig_renewal(self, pki: PKI, text: str) -> float | None:
         """Return when the client certificate in an admin kubeconfig is to be renewed; None: never, or the text has none."""

@@ -12,7 +12,7 @@ from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import ClusterFacts, HostFacts
 from sealcluster.core.state import DataRecord
 from sealcluster.engine.state_store import StateStore
-from sealcluster.rules.etcd.data_identity import loss_in, next_setback, reached_by_most, recorded_data
+from sealcluster.rules.etcd.data_identity import generation_of_only_member, loss_in, next_setback, reached_by_most, recorded_data
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -80,6 +80,9 @@ class DataMonitor:
         self._of_members[name] = loss_in(mark, expected)
         if setback is None and mark.uid == expected.uid:
             self._advance(name, mark.revision)
+            generation = generation_of_only_member(facts)
+            self._record = replace(self._record, shown_generation=max(self._record.shown_generation, generation))
+            self._note_occasion(f"generation of {name}", generation)
         if facts.snapshots:  # the first one follows a join, which was an occasion already
             self._note_occasion(f"snapshots of {name}", facts.snapshots[0])
 
@@ -108,7 +111,7 @@ class DataMonitor:
         self._occasions[what] = value
 
     async def save(self, cluster: ClusterFacts) -> None:
-        """Store the record if it has news. A higher revision alone waits for an occasion."""
+        """Store the record if it has news. A higher revision or generation alone waits for an occasion."""
         if self.expected() is None or self._store.read_only:
             return
         state = self._store.state
@@ -116,7 +119,8 @@ class DataMonitor:
         record = self._record = replace(self._record, setbacks=setbacks)
         self._note_occasion("Nodes", len(cluster.nodes))
         before = recorded_data(state)
-        compared = record if self._revision_is_due else replace(record, revision=before.revision)
+        without_progress = replace(record, revision=before.revision, shown_generation=before.shown_generation)
+        compared = record if self._revision_is_due else without_progress
         if compared == before:
             return
         try:

@@ -130,4 +130,17 @@ def outdated_backups(view: ClusterView) -> tuple[Backup, ...]:
         age = min(newest.stored - backup.stored, newest.time - backup.time)
         if position >= settings.keep or age > max_age:
             outdated.append(backup)
-    return tuple(outdated)
+    spared = _last_before_steps_back(view.backups.found, view.state.steps_back)
+    return tuple(backup for backup in outdated if backup not in spared)
+
+
+def _last_before_steps_back(backups: tuple[Backup, ...], times: tuple[float, ...]) -> list[Backup]:
+    """Return the last backup from before each of these times. No later one has the writes that were discarded then.
+
+    The clock of the store and that of the host each choose one, because either may be wrong.
+    """
+    spared = []
+    for time in times:
+        spared += [backup for backup in backups if backup.stored <= time][:1]
+        spared += [backup for backup in backups if backup.time <= time][:1]
+    return spared

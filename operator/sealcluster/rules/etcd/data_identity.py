@@ -44,12 +44,25 @@ def next_setback(facts: HostFacts, expected: DataRecord, former: Setback | None)
     if loss is DataLoss.OLDER_DATA or is_behind_snapshot:
         setback = former or Setback(facts.etcd.member_id, mark.uid, facts.boot_id, mounts)
         return replace(setback, boot_id=facts.boot_id, caught_up=False, behind_snapshot=setback.behind_snapshot or is_behind_snapshot)
+    if 0 < generation_of_only_member(facts) < expected.shown_generation:
+        setback = former or Setback(facts.etcd.member_id, mark.uid, facts.boot_id, mounts)
+        return replace(setback, boot_id=facts.boot_id, caught_up=True)
     if former is None:
         return None
     has_other_disk = not former.caught_up or mounts != former.mounts
     if has_other_disk and facts.boot_id != former.boot_id:
         return None
     return replace(former, boot_id=facts.boot_id, caught_up=True)
+
+
+def generation_of_only_member(facts: HostFacts) -> int:
+    """Return the number of the host's generation if it has etcd's only member, else 0.
+
+    A reverted machine has an earlier one, and unlike a revision that does not catch up while nobody looks. One of several
+    members gets its data back from the others.
+    """
+    is_only_member = facts.etcd is not None and len(facts.etcd.members) == 1
+    return facts.generation.number if is_only_member and facts.generation is not None else 0
 
 
 def _snapshot_revision(facts: HostFacts) -> int:

@@ -1,19 +1,20 @@
 """Tell people that etcd has lost its data, and how to get them back."""
 
-from sealcluster.api import RESTORE_ANNOTATION
+import time
+
 from sealcluster.api.conditions import Reason
 from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.data_markers import describe_missing
+from sealcluster.core.facts import Snapshot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Problem
 from sealcluster.core.quorum import etcd_state
-from sealcluster.core.requests import unused_value
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.commands import Offer, offer, repair_command, restore_command
+from sealcluster.rules.commands import Offer, offer, repair_command
 from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.etcd.data_identity import recorded_data
-from sealcluster.rules.etcd.restore import OWN_DATA, members
-from sealcluster.rules.etcd.restore_checks import remedy_for_damage
+from sealcluster.rules.etcd.restore import OWN_DATA, snapshot_of, uid_on
+from sealcluster.rules.etcd.restore_checks import has_running_survivor, newest_snapshot, offer_other_data, offer_restore, remedy_for_damage
 from sealcluster.rules.missing_data import remedy_for_missing_data
 from sealcluster.rules.names import ETCD_RESTORE
 from sealcluster.rules.treatment import may_interrupt
@@ -34,10 +35,7 @@ def _problem(view: ClusterView, host: HostView, loss: DataLoss) -> Problem:
         return Problem(Reason.ETCD_CORRUPT, f"{text}; {describe_missing(host)}", host.name, ETCD_RESTORE, remedy, cluster=True)
     mount = f"if etcd's disk is not mounted on {host.name}, mount it and reboot the host, which loses nothing"
     otherwise = "if the data are gone for good,"
-    second = _remedy_without_disk(view, host, loss)
-    if loss is DataLoss.BEHIND_SNAPSHOT and _may_have_its_disk_again(view, host):
-        otherwise += " restore one of `sealcluster snapshots`; if the right disk is back already,"
-        second = _offer_own_data(view, host, "confirm its data")
+    second = _remedy_without_disk(view, host)
     remedy = f"{mount}; {otherwise} {second}"
     if isinstance(second, Offer):
         remedy = offer(remedy, second.annotations, mount)
@@ -50,36 +48,64 @@ def _may_be_replaced(view: ClusterView, host: HostView) -> bool:
     return others_serve and may_interrupt(view, host) and not host.set_aside
 
 
-def _remedy_without_disk(view: ClusterView, host: HostView, loss: DataLoss) -> str:
-    """Return the remedy that goes on with the newest data that are left."""
+def _remedy_without_disk(view: ClusterView, host: HostView) -> str:
+    """Return the remedy that goes on with the data of other members, or else the choice among what is left."""
     etcd = etcd_state(view)
     others_are_healthy = etcd.redundant and etcd.healthy_voters == len(etcd.voters) - 1
     if others_are_healthy and damage_of(view, host) and not view.adopted:
         return f"replace the member with a copy of the others: {repair_command(view, host.name)}"
     if view.cluster.reachable:  # the others have every write, so a restore would only stop them
         return "remove the host from spec.hosts and add it again"
-    if loss is DataLoss.OLDER_DATA and _has_newest_data_left(view, host):
-        return _offer_own_data(view, host, "go on with the older ones")
-    return remedy_for_damage(view)
+    return remedy_for_damage(view) if has_running_survivor(view) else _choice(view, host)
 
 
-def _offer_own_data(view: ClusterView, host: HostView, text: str) -> Offer:
-    """Return the remedy that makes the member's present data the cluster's."""
-    request = unused_value(view.state, RESTORE_ANNOTATION, f"{host.name}/{OWN_DATA}")
-    return offer(f"{text}: {restore_command(view, request)}", {RESTORE_ANNOTATION: request}, "")
+def _choice(view: ClusterView, host: HostView) -> Offer:
+    """Return the ways on with the running data, the newest snapshot and the newest backup. Each discards something else."""
+    running = _keep_running_data(view, host)
+    ways: list[str] = [running]
+    source = newest_snapshot(view) or ""
+    snapshot = snapshot_of(view, source)
+    if snapshot is not None:
+        ways.append(offer_restore(view, f"restore the newest snapshot, which discards all writes since {_utc(snapshot.time)}", source))
+    if backup := _use_backup(view, snapshot):
+        ways.append(backup)
+    listed = "; ".join(f"({number}) {way}" for number, way in enumerate(ways, 1))
+    return offer(f"choose: {listed}", running.annotations, "")
 
 
-def _may_have_its_disk_again(view: ClusterView, host: HostView) -> bool:
-    """Return True if only a person can tell whether old data have caught up, or the right ones are back."""
-    record = recorded_data(view.state)
-    setback = record.setbacks.get(host.name)
-    if setback is None or view.cluster.reachable:
-        return False
-    return setback.caught_up and setback.uid == record.uid
+def _keep_running_data(view: ClusterView, host: HostView) -> Offer:
+    """Return the way that makes the member's present data the cluster's. They have no date, but the host's snapshots do."""
+    uid = uid_on(host)
+    are_ours = bool(uid) and uid == recorded_data(view.state).uid
+    if not are_ours:
+        return offer_other_data(view, host)
+    age = "of an unknown time"
+    if host.facts is not None and host.facts.snapshots:
+        taken = _utc(host.facts.snapshots[0].time)
+        is_behind = host.lost_data is DataLoss.BEHIND_SNAPSHOT
+        age = f"from before {taken} unless the right disk is back" if is_behind else f"from {taken} or later"
+    return offer_restore(view, f"keep the running data, {age}, which discards the writes that they lack", f"{host.name}/{OWN_DATA}")
 
 
-def _has_newest_data_left(view: ClusterView, host: HostView) -> bool:
-    """Return True if this member is known not to be empty, and all others have gone back in time with it."""
-    etcd = host.facts.etcd if host.facts is not None else None
-    has_objects = etcd is not None and etcd.data is not None and bool(etcd.data.uid)
-    return has_objects and all(other.lost_data is DataLoss.OLDER_DATA for other in members(view))
+def _use_backup(view: ClusterView, snapshot: Snapshot | None) -> str:
+    """Return the way that uses the newest backup, or why that is none; empty if the cluster has no backup."""
+    if view.spec.etcd.backup is None:
+        return ""
+    if view.backups is None or view.backups.problem is not None:
+        return "the S3 store has not answered, and may have a newer backup"
+    if not view.backups.found:
+        return ""
+    backup = view.backups.found[0]
+    # After an earlier step back, a newer backup may have a lower revision.
+    is_newer = snapshot is None or backup.revision > snapshot.revision or backup.time > round(snapshot.time)
+    if not is_newer:
+        return f"the newest backup, of {_utc(backup.time)}, has nothing newer"
+    return (
+        "reinstall the control-plane hosts and rebuild them from the newest backup (docs/disaster-recovery.md), "
+        f"which discards all writes since {_utc(backup.time)}: "
+        f"sealcluster recover {view.backups.url}/{backup.name} --identity FILE --rebuild"
+    )
+
+
+def _utc(seconds: float) -> str:
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))

@@ -29,12 +29,23 @@ def parse_request(request: str) -> tuple[str, int]:
     """
     snapshot_name = request.partition("@")[0].strip()
     host, _, revision = snapshot_name.rpartition("/")
-    if revision == OWN_DATA:
+    if revision.partition("-")[0] == OWN_DATA:
         return host, 0
     is_number = revision.isascii() and revision.isdigit() and len(revision) < 20
     if not is_number or int(revision) == 0:
         return host, -1
     return host, int(revision)
+
+
+def confirmed_data(host: HostView) -> str:
+    """Return the request for a member's data that are not known to be the cluster's. It names their UID, and so fits no others."""
+    return f"{host.name}/{OWN_DATA}-{uid_on(host)[:8] or 'unknown'}"
+
+
+def uid_on(host: HostView) -> str:
+    """Return the UID of kube-system in the host's member; empty if it cannot be read."""
+    etcd = host.facts.etcd if host.facts is not None else None
+    return etcd.data.uid if etcd is not None and etcd.data is not None else ""
 
 
 def source_of(view: ClusterView, request: str) -> HostView | None:

@@ -19,13 +19,14 @@ from sealcluster.core.requests import refusal_of, unused_value
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
-from sealcluster.rules.commands import offer, restore_command
+from sealcluster.rules.commands import Offer, offer, restore_command
 from sealcluster.rules.disruption import first_obstacle
 from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.etcd.health import members_without_host
 from sealcluster.rules.etcd.restore import (
     OWN_DATA,
     can_abort,
+    confirmed_data,
     control_plane_on_record,
     members,
     parse_request,
@@ -131,13 +132,39 @@ def _snapshot_exists(view: ClusterView, request: str) -> Obstacle | None:
 
 
 def _data_are_ours(view: ClusterView, request: str) -> Obstacle | None:
-    """Require that a member which has started empty does not replace the cluster's data, while another member or a snapshot has them."""
+    """Require a confirmation before other data replace the cluster's, while another member or a snapshot has those."""
     name, revision = parse_request(request)
-    restores_other_data = revision == 0 and view.hosts[name].lost_data is DataLoss.OTHER_DATA
-    has_better_data = _best_survivor(view) is not None or _other_snapshot(view, math.inf) is not None
-    if restores_other_data and has_better_data:
-        return Obstacle(f"etcd has lost its data on {name}")
+    host = view.hosts[name]
+    restores_other_data = revision == 0 and host.lost_data is DataLoss.OTHER_DATA
+    is_confirmed = request.partition("@")[0].strip() == confirmed_data(host)
+    has_better_data = _best_survivor(view) is not None or newest_snapshot(view) is not None
+    if restores_other_data and has_better_data and not is_confirmed:
+        keep = offer_other_data(view, host)
+        return Obstacle(f"etcd has lost its data on {name}", offer(f"{OTHER_SNAPSHOT}; {keep}", keep.annotations, OTHER_SNAPSHOT))
     return None
+
+
+def offer_restore(view: ClusterView, text: str, source: str) -> Offer:
+    """Return the text with the command that restores this snapshot, or these data of a member."""
+    request = unused_value(view.state, RESTORE_ANNOTATION, source)
+    return offer(f"{text}: {restore_command(view, request)}", {RESTORE_ANNOTATION: request}, "")
+
+
+def offer_other_data(view: ClusterView, host: HostView) -> Offer:
+    """Return the remedy that keeps what a member has in place of the cluster's data. Only a person knows what that is."""
+    text = "only if you have filled it again, keep the running data, which discards every object that they lack"
+    return offer_restore(view, text, confirmed_data(host))
+
+
+def newest_snapshot(view: ClusterView) -> str | None:
+    """Return the request for the newest usable snapshot, if there is one."""
+    return _other_snapshot(view, math.inf)
+
+
+def has_running_survivor(view: ClusterView) -> bool:
+    """Return whether an undamaged member runs with the cluster's data, which are then newer than every snapshot and backup."""
+    survivor = _best_survivor(view)
+    return survivor is not None and _runs_etcd(survivor)
 
 
 def _snapshot_is_readable(view: ClusterView, request: str) -> Obstacle | None:

@@ -132,6 +132,7 @@ def test_older_data_never_displace_newer(newest, situation, series):
 
 
 THREE = stored(backup(3, 0), backup(2, DAY), backup(1, DAY + 1))
+AFTER_A_STEP_BACK = [backup_store(keep=1), state(steps_back=(NOW - HOUR,))]
 FOR_A_DAY = backup_store(maxAge="24h")
 
 
@@ -145,6 +146,11 @@ FOR_A_DAY = backup_store(maxAge="24h")
         "too old only by the store's clock": ([FOR_A_DAY, stored(backup(2, 0), backup(1, HOUR, stored_ago=2 * DAY))], ""),
         "backups stopped long ago": ([FOR_A_DAY, stored(backup(2, 8 * DAY), backup(1, 9 * DAY))], ""),
         "a member has lost its data": ([backup_store(keep=1), THREE, started_empty("m1")], ""),
+        "the last one before a step back": ([backup_store(keep=1, maxAge="1h"), THREE, state(steps_back=(NOW - DAY,))], "1"),
+        "the last ones before two": ([backup_store(keep=1), THREE, state(steps_back=(NOW - DAY - 1, NOW - 1))], ""),
+        "before it only by its host's clock": ([AFTER_A_STEP_BACK, stored(backup(2, 0), backup(1, HOUR, stored_ago=1))], ""),
+        "before it only by the store's clock": ([AFTER_A_STEP_BACK, stored(backup(2, 0), backup(1, 1, stored_ago=HOUR))], ""),
+        "after it by both": ([AFTER_A_STEP_BACK, stored(backup(2, 0), backup(1, HOUR - 1))], "1"),
         "the store has left the spec": (THREE, ""),
         "the store was not observed": (backup_store(), ""),
         "the store is empty": ([backup_store(), stored()], ""),
