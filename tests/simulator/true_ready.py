@@ -96,6 +96,8 @@ class TrueReady:
             return "does not follow changes of Services"
         if machine.units.refusals or kube.pod_refusal or kube.etcd.alarms:
             return "cannot start a pod"
+        if machine.units.active("registry") and not machine.units.answers("registry"):
+            return "has a registry that hangs"
         return "has no cluster DNS" if network.dns_crash or "coredns" in kube.deleted_addons else ""
 
 

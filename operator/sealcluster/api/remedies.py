@@ -93,6 +93,7 @@ SERVICE_SUBNET = with_flag("spec.network.serviceSubnet", "run --service-subnet")
 KUBEADM_CLUSTER = with_flag("spec.kubeadm.cluster", "run --config-file")
 KUBEADM_KUBELET = with_flag("spec.kubeadm.kubelet", "run --config-file")
 KNOWN_HOSTS = with_flag("ssh.hostKeys.knownHostsSecretRef", "--known-hosts")
+KNOWN_HOSTS_SECRET = Remedy("known_hosts Secret (ssh.hostKeys.knownHostsSecretRef)", "known_hosts file of --known-hosts")
 SSH_USER = Remedy("spec.ssh.user", "spec.ssh.user, or run --user")
 """For use in parentheses."""
 LOGIN_SECRET = with_flag("credentials Secret", "--key or --password-file")

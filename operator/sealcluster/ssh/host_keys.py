@@ -11,8 +11,10 @@ from dataclasses import dataclass
 import asyncssh
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import KNOWN_HOSTS_SECRET, worded
 from sealcluster.core.errors import HostKeyMismatch, TerminalError
 from sealcluster.core.ports import HostKeyPolicy
+from sealcluster.render.fingerprint import fingerprint
 from sealcluster.ssh import known_hosts
 
 _PLAIN = (
@@ -99,27 +101,36 @@ class Trust:
 
     def refusal(self, host: str, presented: asyncssh.SSHKey | None) -> TerminalError:
         """The error for a host key that was not accepted."""
-        fingerprint = presented.get_fingerprint() if presented else "a certificate"
         if self.keys and presented is not None:
-            expected = " or ".join(key.get_fingerprint() for key in self.keys)
-            return HostKeyMismatch(
-                f"checking the host key of {host}: the host presented {fingerprint}, expected {expected}",
-                fingerprint,
-                host=host,
-                remedy=(
-                    "this may be a man-in-the-middle attack; if the host was reinstalled, compare the fingerprint on its console"
-                    " and put the new key into the known_hosts Secret"
-                ),
-            )
-        return TerminalError(
-            f"checking the host key of {host}: {fingerprint} is not known",
-            reason=Reason.HOST_KEY_UNKNOWN,
-            host=host,
-            remedy=(
-                "compare the fingerprint with `ssh-keygen -lf` on the host, then put its key into the known_hosts Secret"
-                " or allow TrustOnFirstUse"
-            ),
-        )
+            return changed_key(host, line_of(presented), tuple(key.get_fingerprint() for key in self.keys))
+        return unknown_key(host, presented.get_fingerprint() if presented else "a certificate")
+
+
+def changed_key(host: str, key: str, expected: tuple[str, ...]) -> HostKeyMismatch:
+    """Return the error for a host that shows this public key instead of one with these fingerprints."""
+    return HostKeyMismatch(
+        f"checking the host key of {host}: the host presented {fingerprint(key)}, expected {' or '.join(expected)}",
+        fingerprint(key),
+        host=host,
+        remedy=worded(
+            "this may be a man-in-the-middle attack, so compare the fingerprint on the host's console;"
+            " if only its key has changed, put the new one into the {}",
+            KNOWN_HOSTS_SECRET,
+        ),
+    )
+
+
+def unknown_key(host: str, presented: str) -> TerminalError:
+    """Return the error for a host without a known key. `presented` describes what it has shown."""
+    return TerminalError(
+        f"checking the host key of {host}: {presented} is not known",
+        reason=Reason.HOST_KEY_UNKNOWN,
+        host=host,
+        remedy=worded(
+            "compare the fingerprint with `ssh-keygen -lf` on the host, then put its key into the {} or allow TrustOnFirstUse",
+            KNOWN_HOSTS_SECRET,
+        ),
+    )
 
 
 class KeyWatcher(asyncssh.SSHClient):

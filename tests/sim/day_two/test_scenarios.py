@@ -1,5 +1,6 @@
 """Overlapping operations on a running cluster: a sample of `make sim`, and every scenario that has found a defect."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -23,7 +24,7 @@ def test_overlapping_operations_end_well(manager):
 @pytest.mark.parametrize("scenario", REGRESSIONS, ids=str)
 @pytest.mark.regression
 def test_a_stored_scenario_ends_well(scenario):
-    assert runner.run(scenario).problems == []
+    assert runner.run(replace(scenario, takes_every_way=False)).problems == []
 
 
 @pytest.mark.thorough

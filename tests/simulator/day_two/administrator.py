@@ -5,13 +5,14 @@ from __future__ import annotations
 import asyncio
 import copy
 import random
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from typing import Any
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, SealClusterSpec
 from sealcluster.api.remedies import ManagedBy
+from sealcluster.core.plan import Problem
 from sealcluster.core.ports import PKI
-from sealcluster.core.state import StateRecord
+from sealcluster.core.state import InventoryEntry, StateRecord
 from sealcluster.status.report import Report
 from simulator import custom_cas, specs
 from simulator.day_two import STEP
@@ -28,6 +29,11 @@ from simulator.true_ready import hosts_in_service
 
 Entry = dict[str, Any]
 """An entry of spec.hosts or spec.images."""
+
+
+def given_up_by(acknowledgement: str) -> set[str]:
+    """Return the hosts that this value gives up. One that is named with a new host key stays."""
+    return {pair.partition("=")[0] for pair in acknowledgement.split(",") if pair and "/" not in pair}
 
 
 class Administrator:
@@ -49,6 +55,11 @@ class Administrator:
         """Machines that never return."""
         self.given_up: set[str] = set()
         """Machines that were acknowledged as lost. Nobody cleans them."""
+        self.reinstalled: set[str] = set()
+        self.followed: list[Problem] = []
+        """The problems whose remedies were followed."""
+        self.on_look: Callable[[], Awaitable[None]] | None = None
+        """Sees the status before the administrator acts on it."""
         self.removed: dict[str, Entry] = {}
         """Entries that were taken out of spec.hosts."""
         self.issuer = ""
@@ -73,7 +84,7 @@ class Administrator:
         for annotation, value in (asked or {}).items():
             self.outcomes.expect(annotation, value)
             if annotation == ACKNOWLEDGE_LOST_ANNOTATION:
-                self.given_up.update(pair.partition("=")[0] for pair in value.split(","))
+                self.given_up |= given_up_by(value)
         self.manager.send(SealClusterSpec.model_validate(copy.deepcopy(self.spec)), asked or {})
 
     def retry(self) -> None:
@@ -111,8 +122,27 @@ class Administrator:
         """Take a host out of the spec, and acknowledge that it is lost."""
         if not self.manager.deleting:
             self.spec["hosts"] = [host for host in self.hosts if host["name"] != name]
-        pairs = (f"{each}={self.model.machine(each).machine_id}" for each in sorted({name, *self.given_up}))
+        inventory = self._inventory()
+        pairs = (f"{each}={(inventory.get(each) or self.model.machine(each)).machine_id}" for each in sorted({name, *self.given_up}))
         self.apply({ACKNOWLEDGE_LOST_ANNOTATION: ",".join(pairs)})
+
+    def destroy(self, name: str) -> None:
+        """Let a machine fail for good."""
+        self.lost.add(name)
+        self.model.machine(name).destroyed = True
+        self.model.power_off(self.model.machine(name))
+        vars(self.sim.bmcs.of(name)).update(obeys=False, boots=False, hangs_at=0)
+
+    def list_host_keys(self) -> None:
+        """Put the present keys of the machines into a Secret, and name that in the manifest."""
+        lines = (f"{machine.address} {machine.host_key}\n" for machine in self.model.machines.values())
+        self.sim.management.set("Secret", "known", {"known-hosts": "".join(lines)})
+        self.spec["ssh"]["hostKeys"]["knownHostsSecretRef"] = {"name": "known", "key": "known-hosts"}
+
+    async def look(self) -> None:
+        """Show the status to the judge, if there is one."""
+        if self.on_look is not None:
+            await self.on_look()
 
     async def restart(self, pause: float = 0.0) -> None:
         """Kill the operator or the command, and let the next one start after this pause."""
@@ -162,6 +192,11 @@ class Administrator:
         assert kube is not None
         return kube
 
+    @property
+    def wiped(self) -> set[str]:
+        """The machines that were reinstalled, and have not been claimed since."""
+        return {name for name in self.reinstalled if self.model.machine(name).owner is None}
+
     def entry(self, name: str) -> Entry | None:
         """Return the host's entry in the manifest, if it has one."""
         return next((host for host in self.hosts if host["name"] == name), None)
@@ -182,9 +217,12 @@ class Administrator:
     def dispensable_hosts(self) -> list[Entry]:
         """Return the hosts without which a member of etcd stays that is not lost."""
         members = {machine.name for machine in self.control_plane()} & {member.name for member in self.kube.etcd.voters()}
-        return [host for host in self.hosts if members - self.lost - {host["name"]}]
+        return [host for host in self.hosts if members - self.lost - self.wiped - {host["name"]}]
 
     def has_foreign_hosts(self) -> bool:
         """Return True until all hosts of an adopted cluster are converted. They cannot move, and depend on the first host."""
+        return any(entry.foreign for entry in self._inventory().values())
+
+    def _inventory(self) -> Mapping[str, InventoryEntry]:
         state = self.sim.management.state
-        return state is not None and any(entry.foreign for entry in StateRecord.loads(state).inventory.values())
+        return {} if state is None else StateRecord.loads(state).inventory

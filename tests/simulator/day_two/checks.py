@@ -162,7 +162,8 @@ class Checks:
         if not spec.images:  # an adopted cluster runs whatever it runs
             return
         version = str(spec.images[0].ref).rpartition(":")[2]
-        hosts = hosts_in_service(self._sim, spec)
+        # `TrueReady` gives SealCluster the time to notice a reinstalled machine.
+        hosts = [host for host in hosts_in_service(self._sim, spec) if self._sim.model.machine(str(host.name)).journal]
         yield from upgrades.not_running([self._sim.model.machine(str(host.name)) for host in hosts], version)
         if kube.version != version:
             yield f"Ready although hosts would join with {kube.version} instead of {version}"

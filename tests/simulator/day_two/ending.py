@@ -45,6 +45,7 @@ async def _follow_status(admin: Administrator) -> None:
     while now() < deadline:
         if await admin.wait(BETWEEN_LOOKS, until=lambda report: _is_at_rest(admin, report)) or admin.sim.operators[-1].finished:
             return
+        await admin.look()
         has_fixed = attend(admin)
         if has_fixed:
             deadline = now() + patience

@@ -115,6 +115,12 @@ class Manager:
         for operator in self._sim.alive:
             await operator.kill()
 
+    async def take_back(self) -> None:
+        """Let the command line manage a self-managed cluster."""
+        self._sim.model.note("the command line takes the cluster back")
+        self.in_charge, self._sim.management.down = ManagedBy.COMMAND_LINE, False
+        await self.stop()
+
     async def step(self) -> None:
         """Deliver what was sent, and start or stop the operator."""
         sim = self._sim
@@ -136,8 +142,7 @@ class Manager:
         if self._sim.desired is not None and self._sim.desired.deleting and not self.deleting:
             await self.stop()  # a resource that is applied anew gets a new engine
         if self.in_charge is ManagedBy.OWN_OPERATOR and self._needs_command_line(change):
-            self._sim.model.note("the command line takes the cluster back")
-            self.in_charge, self._sim.management.down = ManagedBy.COMMAND_LINE, False
+            await self.take_back()
         if self.by_commands:
             await self.stop()
             self._submit(change.spec, change.asked)

@@ -22,7 +22,7 @@ from sealcluster.core.plan import Problem
 from sealcluster.status.report import Report
 from simulator import entry_edits
 from simulator.day_two import NEW_VERSION, OLD_VERSION
-from simulator.day_two.administrator import Administrator
+from simulator.day_two.administrator import Administrator, given_up_by
 from simulator.day_two.lasting import Fault, mentions
 from simulator.day_two.operations import disks
 from simulator.dead_hosts import IF_OFF
@@ -109,7 +109,7 @@ def follow(admin: Administrator, report: Report, problem: Problem) -> None:
     if problem.reason is Reason.ADD_ON_NEEDS_CONSENT:
         entry_edits.consent(admin.sim, admin.rng, admin.spec["images"], problem)
         admin.apply(asked)
-    elif problem.terminal and _edit(admin, problem, remedy):
+    elif problem.terminal and (_vouch(admin, problem, remedy) or _edit(admin, problem, remedy)):
         admin.model.note(f"FOLLOW {remedy}")
     elif _is_to_be_switched_on(admin, problem, remedy):
         admin.model.note(f"FOLLOW {remedy}")
@@ -119,6 +119,9 @@ def follow(admin: Administrator, report: Report, problem: Problem) -> None:
         _make(admin, asked)
     elif problem.terminal and written_for(admin.manager.in_charge, RETRY) in remedy:
         _retry(admin)
+    else:
+        return
+    admin.followed.append(problem)
 
 
 def _requests_in(admin: Administrator, report: Report, remedy: str) -> dict[str, str]:
@@ -131,13 +134,13 @@ def _requests_in(admin: Administrator, report: Report, remedy: str) -> dict[str,
 
 
 def _given_up_in(asked: dict[str, str]) -> set[str]:
-    return {pair.partition("=")[0] for pair in asked.get(ACKNOWLEDGE_LOST_ANNOTATION, "").split(",") if pair}
+    return given_up_by(asked.get(ACKNOWLEDGE_LOST_ANNOTATION, ""))
 
 
 def _acceptable(admin: Administrator, problem: Problem, asked: dict[str, str]) -> dict[str, str]:
     """Return the requests that are new and true to the facts. Nobody gives up a machine that can be brought back."""
     assert admin.sim.desired is not None
-    if not _given_up_in(asked) <= admin.lost | admin.given_up:
+    if not _given_up_in(asked) <= admin.lost | admin.given_up | admin.wiped:
         return {}
     if not disks.is_lost(admin, asked.get(ACKNOWLEDGE_DATA_ANNOTATION, "").rpartition(",")[2]):
         return {}
@@ -152,6 +155,22 @@ def _make(admin: Administrator, asked: dict[str, str]) -> None:
     if not admin.manager.deleting:
         admin.spec["hosts"] = [host for host in admin.hosts if host["name"] not in _given_up_in(asked)]
     admin.apply(asked)
+
+
+def _vouch(admin: Administrator, problem: Problem, remedy: str) -> bool:
+    """Follow the remedy for a machine that only seems to be another one. Return False if that is not the problem."""
+    is_on_record = problem.host in admin.sim.management.history[-1].inventory
+    if problem.host in admin.wiped and is_on_record:
+        return False
+    if problem.reason is Reason.HOST_KEY_MISMATCH and "known_hosts" in remedy:
+        admin.list_host_keys()
+        _retry(admin)
+    elif former := re.search(r"echo (\w+) >/etc/machine-id", remedy):
+        admin.model.machine(problem.host).machine_id = former[1]
+        admin.model.reboot(admin.model.machine(problem.host))
+    else:
+        return False
+    return True
 
 
 def _edit(admin: Administrator, problem: Problem, remedy: str) -> bool:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+import os
 import random
-import time
 import traceback
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -20,6 +20,7 @@ from simulator.day_two.ending import settle
 from simulator.day_two.remedies import attend
 from simulator.day_two.scenario import Cluster, Scenario
 from simulator.day_two.table import OPERATIONS
+from simulator.day_two.ways.judge import WaysOut
 from simulator.forks import result_in_copy
 
 PAUSES = (5, 20, 60, 120)
@@ -79,9 +80,10 @@ def run_group(group: Sequence[Scenario], on_result: Callable[[Result], None] = l
 
 
 async def _play(admin: Administrator, scenario: Scenario) -> Result:
-    began, problems = time.process_time(), []
+    began, problems = _cpu_seconds(), []
     admin.sim.seed = scenario.seed
     admin.model.timing.reseed(scenario.seed)
+    admin.on_look = WaysOut(admin).look if scenario.takes_every_way else None
     earlier: Counter[str] = Counter()
     try:
         for name in scenario.operations:
@@ -90,6 +92,7 @@ async def _play(admin: Administrator, scenario: Scenario) -> Result:
             admin.model.note(f"OPERATION {name}")
             await OPERATIONS[name].begin(admin)
             await admin.wait(admin.rng.choice(PAUSES), until=lambda report: report.ready or (report.blocked and not report.running))
+            await admin.look()
             if admin.rng.random() < ATTENTION:
                 attend(admin)
                 await admin.wait(0)
@@ -100,7 +103,12 @@ async def _play(admin: Administrator, scenario: Scenario) -> Result:
     except Exception:  # noqa: BLE001 - a mistake of the simulator fails this scenario, and the others still run
         problems.append(traceback.format_exc())
     problems += dict.fromkeys(invariants.model_violations(admin.model))
-    return Result(scenario, problems, admin.model.ledger.trace, time.process_time() - began)
+    return Result(scenario, problems, admin.model.ledger.trace, _cpu_seconds() - began)
+
+
+def _cpu_seconds() -> float:
+    """Return the CPU time of this process and of its forks that have ended."""
+    return sum(os.times()[:4])
 
 
 def shrunk(result: Result) -> Result:

@@ -38,6 +38,8 @@ class Scenario:
     seed: int
     """It decides the details: hosts, values, pauses and durations."""
     operations: tuple[str, ...]
+    takes_every_way: bool = True
+    """False: no stop is judged in forks, each of which costs as much as the rest of the scenario."""
 
     def __str__(self) -> str:
         control_planes, workers, origin, manager = self.cluster

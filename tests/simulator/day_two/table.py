@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from sealcluster.api.remedies import ManagedBy
 from simulator.day_two.administrator import Administrator
 from simulator.day_two.operations import (
+    access,
     applications,
     disks,
     drift,
@@ -92,6 +93,8 @@ OPERATIONS: dict[str, Operation] = {
     "move-all": Operation(hosts.move_all, weight=0.5),
     "second-address": Operation(hosts.move_gently, weight=0.5),
     "jump-host": Operation(hosts.use_jump_host, once=True, weight=0.3),
+    "reinstall": Operation(access.reinstall, hosts=2, once=True, weight=2),
+    "locked-out": Operation(access.lock_out, once=True, weight=0.5),
     # planned work
     "cordons": Operation(planned_work.cordon_by_hand, once=True, weight=0),
     "swap-hosts": Operation(planned_work.swap_hosts, hosts=2, once=True, weight=2),

@@ -168,7 +168,7 @@ def _registry(run: Execution, name: str, client: Client) -> Tree:
     server: Machine | None = network.target(run.machine, address) if address is not None else None
     if server is None or not listens(server, port):
         raise Failed(1, f"wget: can't connect to remote host ({name}:{port}): Connection refused")
-    if server is not run.machine and not server.admits(run.machine.address, port):
+    if network.closes(run.machine, server, port):
         raise Failed(1, f"wget: can't connect to remote host ({name}:{port}): No route to host")
     if complaint := refusal(server, client):
         raise Failed(1, f"wget: server returned error: {complaint}")

@@ -28,6 +28,7 @@ from sealcluster.phases.keep_images import KeepImages
 from sealcluster.rules.distribute_registry import COPY_JOB
 from sealcluster.rules.etcd.snapshots import TIMER_JOB
 from sealcluster.rules.host_removal import COMPARE_JOB
+from sealcluster.ssh.errors import connection_lost
 from simulator.clock import VirtualClock
 from simulator.fake_store import content_of
 from simulator.model import cordons, data_disks, foreign, helm, login, observe
@@ -117,7 +118,7 @@ class ModelHost:
         await asyncio.sleep(self.model.timing.sample(kind, name) * (machine.slow if machine else 1.0))
         if machine is None or not self._reachable(machine):
             await asyncio.sleep(CONNECT_TIMEOUT)
-            raise self._unreachable("connecting: timed out")
+            raise login.failure(self.target, TimeoutError())
         self._host_key, self._bastion_keys = "", ()
         login.check_host_keys(machine, self.target, self.model.network)
         self._host_key = machine.host_key
@@ -129,11 +130,6 @@ class ModelHost:
     def _reachable(self, machine: Machine) -> bool:
         return self.model.network.operator_reaches(machine) and machine.port == self.target.port
 
-    def _unreachable(self, what: str) -> TransientError:
-        return TransientError(
-            what, reason=Reason.HOST_UNREACHABLE, host=self.target.name, remedy="check the machine, its network and its SSH server"
-        )
-
     @contextlib.asynccontextmanager
     async def _require_connection(self, machine: Machine, what: str) -> AsyncIterator[None]:
         """Raise TransientError if the connection is lost or the machine goes down inside the block."""
@@ -141,7 +137,7 @@ class ModelHost:
         yield
         if not self._reachable(machine) or machine.boots != boot:
             await asyncio.sleep(KEEPALIVE)
-            raise self._unreachable(f"{what}: the connection was lost")
+            raise connection_lost(self.target.name, what)
 
     # --- the port ----------------------------------------------------------------------------------------------
     async def facts(self, query: FactsQuery) -> HostFacts:
@@ -182,10 +178,10 @@ class ModelHost:
                 async with asyncio.timeout(KEEPALIVE):
                     await run.ended.wait()
             if not self._reachable(machine):
-                raise self._unreachable(f"waiting for {job.step}: the connection was lost")
+                raise connection_lost(self.target.name, f"waiting for {job.step}")
         if not self._reachable(machine):
             await asyncio.sleep(KEEPALIVE)
-            raise self._unreachable(f"waiting for {job.step}: the connection was lost")
+            raise connection_lost(self.target.name, f"waiting for {job.step}")
         if run.result is None:
             raise TransientError(f"running {job.step}: the machine went down before it ended", host=self.target.name, step=job.step)
         result = self._redacted(job, run.result)
@@ -366,7 +362,7 @@ class ModelHost:
             step = min(CHUNK, size - at)
             await asyncio.sleep(step / BYTES_PER_SECOND * machine.slow + 0.002)
             if not self._reachable(machine):
-                raise self._unreachable("sending a part: the connection was lost")
+                raise connection_lost(self.target.name, "sending a part")
             if machine.files.full:
                 raise TransientError(
                     "sending a part: No space left on device", reason=Reason.DISK_FULL, host=self.target.name, remedy="free disk space"

@@ -57,6 +57,8 @@ class Login:
     sudo: bool = True
     sudo_password: str | None = None
     """None: sudo needs no password."""
+    offered_to: set[str] = field(default_factory=set)
+    """The host keys under which the machine has been sent credentials."""
 
     def accepts(self, credentials: Credentials) -> bool:
         """True if sshd accepts these credentials."""
@@ -427,6 +429,7 @@ class Machine:
         self.files, self.units, self.jobs, self.registry = FileSystem(), Units(), JobTable(), Registry()
         self.store, self.partial, self.images, self.managed, self.journal = {}, {}, set(), {}, {}
         self.manifest_copies, self.healthy_manifests, self.previous_manifests, self.hosts_copy = {}, {}, {}, None
+        self.scripts, self.others_files, self.mounts = {}, set(), {}
         self.release()
         self.machine_id = hashlib.md5(f"{self.machine_id}+".encode(), usedforsecurity=False).hexdigest()
         self.boots += 1

@@ -187,6 +187,12 @@ class Model:
         seconds = self.timing.sample("boot", machine.name)
         self.spawn(self._boot_later(machine, seconds), f"boot-{machine.name}")
 
+    def reinstall(self, machine: Machine) -> None:
+        """Power off, install a new system, and boot."""
+        self.power_off(machine)
+        machine.reinstall()
+        self.power_on(machine)
+
     async def _boot_later(self, machine: Machine, seconds: float) -> None:
         await asyncio.sleep(seconds)
         if not machine.destroyed:

@@ -51,10 +51,7 @@ async def lose_host(admin: Administrator) -> None:
     if not (names := [name for name in names if name not in admin.lost]):
         return
     name = admin.rng.choice(names)
-    admin.lost.add(name)
-    admin.model.machine(name).destroyed = True
-    admin.model.power_off(admin.model.machine(name))
-    vars(admin.sim.bmcs.of(name)).update(obeys=False, boots=False, hangs_at=0)
+    admin.destroy(name)
     if admin.rng.random() < 0.5:
         admin.give_up(name)
         return
