@@ -41,7 +41,7 @@ def refused_remedies(report: Report) -> Iterator[str]:
 
 
 def _refusal(view: ClusterView, asked: dict[str, str]) -> str:
-    lost = {each.partition("=")[0] for each in asked.get(ACKNOWLEDGE_LOST_ANNOTATION, "").split(",")}
+    lost = {each.partition("=")[0] for each in asked.get(ACKNOWLEDGE_LOST_ANNOTATION, "").split(",") if "/" not in each}
     spec = view.spec
     if not view.deleting and any(host.name in lost for host in spec.hosts):
         try:

@@ -1,14 +1,16 @@
 """Fault injection. Every function takes the lab and one of its machines."""
 
 import re
+import secrets
 import shlex
+import shutil
 
 from sealab.command import run
 from sealab.errors import LabError
 from sealab.machines import Lab, Machine, network
 from sealab.machines.disk import fill_disk as _fill
 from sealab.machines.disk import free_disk as _free
-from sealab.machines.lifecycle import boot, kind_of
+from sealab.machines.lifecycle import boot, create, kind_of
 from sealab.machines.locks import global_lock, lab_lock
 from sealab.machines.ssh import wait_for_sshd
 from sealab.machines.state import load_state, save_state
@@ -57,6 +59,15 @@ def reboot(lab: Lab, machine: Machine) -> None:
     """Powers a machine off and on. A machine with `cloud_hosts` rewrites /etc/hosts."""
     power_off(lab, machine)
     power_on(lab, machine)
+
+
+def reinstall(lab: Lab, machine: Machine) -> None:
+    """Gives a machine a new disk with a fresh system: another machine ID and other host keys, but the same address and login."""
+    power_off(lab, machine)
+    shutil.rmtree(lab.layout.machine_data(machine.name))
+    machine.machine_id = machine.record.machine_id = secrets.token_hex(16)
+    create(lab.layout, machine.record, lab.state.network)
+    _save(lab, machine)
 
 
 def set_address(lab: Lab, machine: Machine, address: str) -> None:

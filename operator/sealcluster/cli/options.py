@@ -210,7 +210,11 @@ class WaitOptions:
     ] = None
     acknowledge_lost: Annotated[
         list[str] | None,
-        typer.Option(metavar="HOST=MACHINE-ID", help="Give up on a host that is lost for good, without cleaning it. Repeatable."),
+        typer.Option(
+            metavar="HOST=MACHINE-ID",
+            help="Give up on a host that is lost for good, without cleaning it. With /FINGERPRINT of its new host key, "
+            "a reinstalled host joins again. Repeatable.",
+        ),
     ] = None
 
     def __post_init__(self) -> None:

@@ -11,6 +11,7 @@ import typer
 
 from sealcluster.api import (
     ACKNOWLEDGE_DATA_ANNOTATION,
+    ACKNOWLEDGE_LOST_ANNOTATION,
     POWER_ANNOTATION,
     RETRY_ANNOTATION,
     InvalidSealCluster,
@@ -33,7 +34,7 @@ from sealcluster.cli.state.settings import Settings
 from sealcluster.core.add_ons import ACKNOWLEDGEMENT_PREFIX
 from sealcluster.core.errors import TransientError, invalid_spec
 from sealcluster.core.host_view import HostView
-from sealcluster.core.requests import unused_value
+from sealcluster.core.requests import is_served, unused_value
 from sealcluster.engine import Report
 from sealcluster.engine.command_end import AFTER_STOP, how_to_clean, why_stopped
 from sealcluster.engine.state_store import created_from
@@ -225,6 +226,9 @@ def check_lost_hosts(context: Context, records: Records, cluster: SealCluster, w
     state = context.environment.run(records.management.load_state())[0] if wait.lost_hosts else None
     specs = {str(host.name): host for host in cluster.spec.hosts}
     for name, machine in wait.lost_hosts.items():
+        is_resumed = state is not None and "/" in machine and is_served(state, ACKNOWLEDGE_LOST_ANNOTATION, f"{name}={machine}")
+        if is_resumed:  # the reinstalled machine may be on record by now
+            continue
         host = HostView(name, specs.get(name), state.inventory.get(name) if state else None)
         stays = host.spec is not None and not host.leaving and not cluster.deleting
         refuse_ineffective(name, machine, host.entry.machine_id if host.entry else "", stays=stays)

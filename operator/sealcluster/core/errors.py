@@ -17,6 +17,8 @@ Any other exception is a bug. It is reported as ``InternalError``, with its trac
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 from sealcluster.api.conditions import Reason
 
 
@@ -90,12 +92,19 @@ class TerminalError(SealError):
     """A person must change something. A retry alone does not help."""
 
 
-class HostKeyMismatch(TerminalError):
-    """A host showed the key with the fingerprint `presented`, and another one is known."""
+class RefusedKey(NamedTuple):
+    """A public host key in OpenSSH format, and the fingerprints of the keys that were expected in its place."""
 
-    def __init__(self, message: str, presented: str, *, host: str, remedy: str = "") -> None:
+    key: str
+    expected: tuple[str, ...]
+
+
+class HostKeyMismatch(TerminalError):
+    """A host showed the key in `refused`, and another one is known."""
+
+    def __init__(self, message: str, refused: RefusedKey, *, host: str, remedy: str = "") -> None:
         super().__init__(message, reason=Reason.HOST_KEY_MISMATCH, host=host, remedy=remedy)
-        self.presented = presented
+        self.refused = refused
 
 
 class LoginRefused(TerminalError):

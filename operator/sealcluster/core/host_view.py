@@ -10,6 +10,7 @@ from sealcluster.core.activities import Activity, host_activities
 from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.data_markers import missing_data
 from sealcluster.core.drains import Purpose, drained_for
+from sealcluster.core.errors import RefusedKey
 from sealcluster.core.facts import HostFacts, JournalEntry
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, ROOTFS_PARTS_JOB
 from sealcluster.core.plan import Problem
@@ -44,6 +45,8 @@ class HostView:
     error: Problem | None = None
     host_key: str = ""
     """Public key line (OpenSSH format) that the host showed on this connection."""
+    refused_key: RefusedKey | None = None
+    """Set if `error` is about a key that the host itself has shown, and that no other host has."""
     missing_certificates: tuple[str, ...] = ()
     """Leaf certificates that a control-plane host needs and that are absent, foreign or lack a name."""
     soonest_expiry: float | None = None

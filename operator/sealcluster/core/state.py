@@ -55,6 +55,7 @@ _ONLY_IF_SET = frozenset(
         "bmcs",
         "mounts",
         "network_renewed",
+        "next_host_key",
         "outages",
         "power_request",
         "preparing",
@@ -67,6 +68,7 @@ _ONLY_IF_SET = frozenset(
         "repair_request",
         "repairs",
         "retired_keys",
+        "replaced_keys",
         "treatments",
         "cordoned",
         "halt",
@@ -136,6 +138,10 @@ class InventoryEntry(Record):
     """Commands of the image's clean scripts, so that cleaning does not need the image."""
     clean_env: Mapping[str, str] = field(default_factory=dict)
     """Environment of the clean scripts, without secrets."""
+    next_host_key: str = ""
+    """The key of the machine that a person has confirmed as its successor. It is trusted once this entry is released."""
+    replaced_keys: tuple[str, ...] = ()
+    """See `HostKeyPolicy.replaced`."""
     foreign: bool = False
     """True while the host runs what another tool has installed."""
     mounts: Mapping[str, str] = field(default_factory=dict)
@@ -176,12 +182,14 @@ class InventoryEntry(Record):
 
 @dataclass(frozen=True, slots=True)
 class FirstKey(Record):
-    """Host key of an unclaimed host, accepted on first use. From then on, no other key is accepted."""
+    """Host key of an unclaimed host, accepted on first use or confirmed by a person. From then on, no other key is accepted."""
 
     address: str
     port: int
     key: str
     """Public key in OpenSSH format."""
+    replaced_keys: tuple[str, ...] = ()
+    """See `HostKeyPolicy.replaced`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,7 +13,7 @@ from typing import Generic, Protocol, TypeVar
 from sealcluster.api import BecomeMethod, Host, SealClusterSpec, SSHSettings
 from sealcluster.api import HostKeyPolicy as Policy
 from sealcluster.api.ssh import effective_ssh, jump_hosts
-from sealcluster.core.errors import HostKeyMismatch, SealError, TransientError
+from sealcluster.core.errors import HostKeyMismatch, RefusedKey, SealError, TransientError
 from sealcluster.core.ports import Bastion, Credentials, HostKeyPolicy, HostTarget, Management
 from sealcluster.core.state import FirstKey, InventoryEntry, StateRecord
 from sealcluster.engine.async_utils import monotonic
@@ -127,6 +127,11 @@ class FirstHostKeys:
                 return known.key
         return None
 
+    def replaced(self, name: str) -> tuple[str, ...]:
+        """Return the fingerprints of the keys that an unclaimed host had before its reinstallation."""
+        known = self._state().first_keys.get(name)
+        return known.replaced_keys if known else ()
+
     def bastion(self, address: str, port: int) -> str | None:
         """Return the known key of a bastion, or None."""
         where = _address_with_port(address, port)
@@ -191,9 +196,14 @@ def remedy_for_swap(error: SealError, state: StateRecord, host: Host | None) -> 
     for other in state.inventory.values():
         if other.name == host.name or not other.host_key:
             continue
-        if fingerprint(other.host_key) == error.presented:
+        if fingerprint(other.host_key) == fingerprint(error.refused.key):
             return f"that is the key of {other.name}: set its address to {host.address}, and give {host.name} its own"
     return None
+
+
+def own_refused_key(error: SealError, name: str) -> RefusedKey | None:
+    """Return the key that this error refuses if the host has shown it, and not its jump host."""
+    return error.refused if isinstance(error, HostKeyMismatch) and error.host == name else None
 
 
 def _bastions(spec: SealClusterSpec) -> Iterable[str]:
@@ -239,6 +249,8 @@ async def target(
     port = int(settings.port)
     pinned = entry.host_key if entry else seen.host(str(name), address, port)
     keys = await _host_key_policy(settings, management, pinned)
+    if pinned:  # without it, ignoring a listed key would lead to trust on first use
+        keys = replace(keys, replaced=entry.replaced_keys if entry else seen.replaced(name))
     bastion = await _bastion(settings, management, credentials, seen)
     return HostTarget(name, address, port, credentials, keys, bastion)
 

@@ -289,6 +289,7 @@ def _host_view(known: Knowledge, name: str, now: float) -> HostView:
         facts=_valid_facts(known, name, observation),
         error=observation.error,
         host_key=observation.host_key,
+        refused_key=observation.refused_key,
         missing_certificates=observation.missing_certificates,
         soonest_expiry=observation.expiry,
         kubelet_expiry=observation.kubelet_expiry,

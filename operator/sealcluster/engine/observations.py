@@ -6,6 +6,7 @@ import ipaddress
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
+from sealcluster.core.errors import RefusedKey
 from sealcluster.core.facts import HostFacts, NodeFacts
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.plan import Problem
@@ -50,6 +51,7 @@ class Observation:
     host_key: str = ""
     host_key_from: tuple[str, int] = ("", 0)
     """Address and port that showed `host_key`."""
+    refused_key: RefusedKey | None = None
     observed_at: float = 0.0
     clock: float | None = None
     """What the host's clock showed at `observed_at`."""
@@ -79,7 +81,8 @@ class Observation:
     subnet_changed_at: float | None = None
     """When another pod subnet was first observed; None: it is still the first one."""
     retry_at: float = 0.0
-    credentials: str = ""
+    login: object = None
+    """What the last attempt was made with. A change ends the backoff."""
     missing_certificates: tuple[str, ...] = ()
     expiry: float | None = None
     kubelet_expiry: float | None = None

@@ -25,7 +25,7 @@ from sealcluster.core.symptoms import RUNTIME, Part, starts_no_pod
 from sealcluster.core.unknown import UNKNOWN
 from sealcluster.engine.async_utils import Coalesced, decisive_error, monotonic
 from sealcluster.engine.backoff import delay
-from sealcluster.engine.connections import remedy_for_swap, ssh_secrets, target
+from sealcluster.engine.connections import own_refused_key, remedy_for_swap, ssh_secrets, target
 from sealcluster.engine.custom_cas import observe_custom_cas
 from sealcluster.engine.facts_query import POD_TEST, facts_query
 from sealcluster.engine.knowledge import Knowledge
@@ -272,9 +272,10 @@ class Observer(Knowledge):
             if entry is None:
                 reach = _with_observed_key(reach, observation)
             is_backing_off = observation.error is not None and now < observation.retry_at
-            if is_backing_off and reach.credentials.version == observation.credentials:
+            login = (reach.credentials.version, reach.keys.replaced if entry is None else ())
+            if is_backing_off and login == observation.login:
                 return
-            observation.credentials = reach.credentials.version
+            observation.login = login
             async with self.budgets.observe:
                 connection = self.ports.hosts.host(reach)
                 self.connections[name] = connection
@@ -335,7 +336,7 @@ class Observer(Knowledge):
         observation.facts_from = (reach.address, reach.port)
         observation.clock = self.ports.clock.now() + facts.skew - (monotonic() - observation.observed_at)
         observation.facts_at = now
-        observation.error = None
+        observation.error = observation.refused_key = None
         observation.silent_since = None
         observation.failures = 0
         observation.retry_at = 0.0
@@ -399,7 +400,9 @@ class Observer(Knowledge):
             observation.silent_since = None
         elif observation.silent_since is None:
             observation.silent_since = now
-        remedy = remedy_for_swap(error, self.state, spec) or error.remedy
+        of_swap = remedy_for_swap(error, self.state, spec)
+        remedy = of_swap or error.remedy
+        observation.refused_key = None if of_swap else own_refused_key(error, name)
         observation.error = Problem(error.reason, error.message, name, CONNECT, remedy, terminal=terminal)
         observation.facts = observation.verdict = None
         observation.pod_tested_at = float("-inf")

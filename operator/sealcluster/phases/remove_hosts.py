@@ -2,7 +2,7 @@
 
 A lost host is removed only when a person acknowledges the loss. Its pods and volumes are then freed, and its etcd
 member and its Node deleted. Until the first of these steps begins, the host can be put back into the spec at no cost.
-From then on it is removed even if it comes back into the spec.
+From then on it is removed even if it comes back into the spec. A reinstalled host takes the same way while it stays in the spec.
 
 A host whose Node was deleted, such as with kubectl, leaves in the same way and joins again. Nobody has asked for that,
 so it is neither cleaned nor released: only its join is undone, and it keeps its data. A running kubelet does not
@@ -47,6 +47,7 @@ from sealcluster.rules.host_removal import (
     lost_host_problem,
     member_of,
     missing_disk_problem,
+    new_host_key,
     ours,
     out_of_reach,
     ownership,
@@ -67,6 +68,7 @@ from sealcluster.rules.missing_nodes import (
 )
 from sealcluster.rules.names import JOIN_CONTROL_PLANE, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.node_addresses import stranded_member_problem
+from sealcluster.rules.reinstallation import confirmed_hosts, sign_of_life, with_confirmation
 from sealcluster.rules.removal_guards import clients_guard, quorum_guard, reason_to_stay, replacement_guard
 
 _REMOVING = HOST_WORK.also_during(Activity.REMOVAL, Activity.OUTAGE)
@@ -153,8 +155,8 @@ class RemoveHosts(Phase):
         actions: list[Action] = []
         problems: list[Problem] = []
         # Workers get the slots first: the load balancer of one that leaves knows no new control-plane host.
-        for host in sorted(view.leaving, key=lambda each: each.was_control_plane):
-            is_lost = acknowledged_lost(view, host)
+        for host in sorted((*view.leaving, *confirmed_hosts(view)), key=lambda each: each.was_control_plane):
+            is_lost = acknowledged_lost(view, host) or not host.leaving
             if out_of_reach(host) and not is_lost:
                 problems.append(lost_host_problem(view, host, self.name))
                 continue
@@ -202,6 +204,8 @@ class RemoveHosts(Phase):
             return "it was removed from the spec"
         if host.is_control_plane != host.was_control_plane:
             return "its role changed"
+        if new_host_key(host):
+            return "it was reinstalled"
         lacks_its_node = host.node_missing or host.node_replaced
         if lacks_its_node and view.joined(host):
             return "its Node was deleted"
@@ -302,7 +306,7 @@ class RemoveHosts(Phase):
                 return held
             return self._next_step_of_live_host(view, host, has_member=has_member)
         if not host.entry.has_begun_to_leave:
-            return Step(BEGIN)
+            return _first_step(view, host)
         if is_lost:
             return self._next_step_of_lost_host(view, host, has_member=has_member)
         return self._next_step_of_cleaned_host(view, host, has_member=has_member)
@@ -492,6 +496,11 @@ class RemoveHosts(Phase):
         return names - {""}
 
 
+def _first_step(view: ClusterView, host: HostView) -> Step:
+    """Return the step that begins the removal of a host that is not ours any more. One that has not left the spec was reinstalled."""
+    return Step(BEGIN, None if host.leaving else sign_of_life(view, host))
+
+
 def _has_yet_to_begin(host: HostView) -> bool:
     """Return True if the record does not say yet that this host leaves. A rejoin does not count for one that was dropped meanwhile."""
     assert host.entry is not None
@@ -525,5 +534,7 @@ async def _prepare_member_removal(context: Context, view: ClusterView, host: Hos
 
 def _with_removal_begun(view: ClusterView, state: StateRecord, name: str) -> StateRecord:
     """Return the state record in which the host is marked as leaving, and the acknowledgement of its data is served."""
+    if not view.hosts[name].leaving:
+        state = with_confirmation(view, state, view.hosts[name])
     state = with_acknowledgement_served(view, state, name)
     return state.with_departure(name, Departure.REQUESTED)

@@ -1,5 +1,6 @@
 """What removing one host and deleting the cluster share: is the host ours, is it lost, what is left on it."""
 
+import re
 from collections.abc import Mapping
 from dataclasses import replace
 
@@ -15,9 +16,10 @@ from sealcluster.core.permits import CLUSTER_WORK
 from sealcluster.core.plan import ActionType, Problem, Stops
 from sealcluster.core.quorum import etcd_state
 from sealcluster.core.requests import open_acknowledgements, unused_value, with_served
-from sealcluster.core.state import Departure, InventoryEntry, RemovedMachine, StateRecord
+from sealcluster.core.state import Departure, FirstKey, InventoryEntry, RemovedMachine, StateRecord
 from sealcluster.core.unknown import UNKNOWN, Answer, Unknown
 from sealcluster.core.view import ClusterView
+from sealcluster.render.fingerprint import fingerprint
 from sealcluster.rules.commands import loss_command, offer, removal_commands
 from sealcluster.rules.missing_data import lacks_journal, remedy_for_missing_data
 from sealcluster.rules.replacements import makes_room
@@ -38,6 +40,8 @@ ETCD_JOBS = (INIT_JOB, JOIN_JOB, ETCD_JOB)
 LOST_AFTER_FAILURES = 3
 """The number of failed observations in a row after which a leaving host counts as lost, not as rebooting."""
 
+_FINGERPRINT = re.compile(r"SHA256:[A-Za-z0-9+/]{43}")
+
 NOT_CLEANED = "network interfaces and rules"
 """The last of the differences that the operation `ReleaseHost` reports. It resets a host, but does not clean it."""
 SHOWN = 10
@@ -45,7 +49,10 @@ SHOWN = 10
 
 
 def acknowledgements(state: StateRecord, annotations: Mapping[str, str]) -> list[tuple[str, str]]:
-    """Return the host name and the machine ID of each open acknowledgement, which reads ``NAME=ID[@SUFFIX]``."""
+    """Return the host name and the machine ID of each open acknowledgement, which reads ``NAME=ID[@SUFFIX]``.
+
+    For a reinstalled host, the ID is followed by the fingerprint of the new key. See `confirmation`.
+    """
     pairs = []
     for text in open_acknowledgements(state, annotations, ACKNOWLEDGE_LOST_ANNOTATION):
         without_suffix = text.partition("@")[0]
@@ -59,10 +66,30 @@ def with_host_removed(view: ClusterView, state: StateRecord, name: str) -> State
 
     The record keeps the host's name, because a restore of etcd may bring its Node back.
     """
+    host = view.hosts[name]
+    state = _with_removal_counted(view, with_losses_served(view, state, name), host)
+    return _with_successor_trusted(view, state, host).without_host(name).with_released(name)
+
+
+def _with_successor_trusted(view: ClusterView, state: StateRecord, host: HostView) -> StateRecord:
+    """Return the state record with the key under which a host that was ever reinstalled joins again. known_hosts may still lack it."""
+    entry = host.entry
+    if host.spec is None or entry is None:
+        return state
+    if out_of_reach(host):
+        key = entry.next_host_key
+    else:
+        key = host.host_key if entry.replaced_keys else ""
+    first = FirstKey(str(host.spec.address), int(host.spec.port or view.spec.ssh.port), key, entry.replaced_keys)
+    return replace(state, first_keys={**state.first_keys, host.name: first}) if key else state
+
+
+def with_losses_served(view: ClusterView, state: StateRecord, name: str) -> StateRecord:
+    """Return the state record in which the acknowledgements of this host's loss are served."""
     for text in open_acknowledgements(view.state, view.annotations, ACKNOWLEDGE_LOST_ANNOTATION):
         if text.partition("=")[0] == name:
             state = with_served(state, ACKNOWLEDGE_LOST_ANNOTATION, text)
-    return _with_removal_counted(view, state, view.hosts[name]).without_host(name).with_released(name)
+    return state
 
 
 def _with_removal_counted(view: ClusterView, state: StateRecord, host: HostView) -> StateRecord:
@@ -85,7 +112,24 @@ def _with_removal_counted(view: ClusterView, state: StateRecord, host: HostView)
 
 def acknowledged(view: ClusterView, host: HostView) -> bool:
     """Return True if a person has acknowledged this machine as lost."""
-    return host.entry is not None and (host.name, host.entry.machine_id) in acknowledgements(view.state, view.annotations)
+    if host.entry is None:
+        return False
+    return bool(host.entry.next_host_key) or (host.name, host.entry.machine_id) in acknowledgements(view.state, view.annotations)
+
+
+def new_host_key(host: HostView) -> str:
+    """Return the key of a machine that answers in the place of the installed one, and may be a new system. Empty if there is none."""
+    if host.entry is None:
+        return ""
+    if host.refused_key is not None:
+        return host.refused_key.key
+    return host.host_key if replaced(host) and not host.claimed else ""
+
+
+def confirmation(host: HostView) -> str:
+    """Return what confirms that this host was reinstalled: the former machine ID, and the fingerprint of the new key."""
+    assert host.entry is not None
+    return f"{host.entry.machine_id}/{fingerprint(new_host_key(host))}"
 
 
 def ineffective_acknowledgement(name: str, machine: str, recorded: str, *, stays: bool) -> tuple[str, str] | None:
@@ -94,12 +138,15 @@ def ineffective_acknowledgement(name: str, machine: str, recorded: str, *, stays
     `recorded` is the machine ID on record, or empty if that is unknown. `stays` is True if the host does not have to
     leave the cluster.
     """
-    if recorded and machine.partition("@")[0] != recorded:
+    machine_id, names_key, key = machine.partition("@")[0].partition("/")
+    if names_key and not _FINGERPRINT.fullmatch(key):
+        return f"{key!r} is not the fingerprint of a host key", "write it as the status and `ssh-keygen -l` print it: SHA256:…"
+    if recorded and machine_id != recorded:
         return (
-            f"the machine ID of {name} is {recorded}, not {machine or 'empty'}",
+            f"the machine ID of {name} is {recorded}, not {machine_id or 'empty'}",
             f"if that machine is lost for good, use {name}={recorded}",
         )
-    if stays:
+    if stays and not names_key:
         return f"{name} is still in spec.hosts", "remove it from spec.hosts first, or bring it back"
     return None
 
@@ -117,6 +164,9 @@ def ineffective_acknowledgements(view: ClusterView) -> dict[str, str]:
             continue
         must_leave = host.leaving or view.deleting
         ineffective = ineffective_acknowledgement(name, machine, host.entry.machine_id, stays=not must_leave)
+        names_other_key = "/" in machine and machine != confirmation(host)
+        if ineffective is None and names_other_key:
+            ineffective = f"{name} does not show the host key {machine.partition('/')[2]}", "compare the fingerprints again"
         if ineffective is not None:
             found[name] = f"annotation {ACKNOWLEDGE_LOST_ANNOTATION} has no effect: {'; '.join(ineffective)}"
     return found
@@ -276,17 +326,21 @@ def lost_host_problem(view: ClusterView, host: HostView, phase: str) -> Problem:
     )
 
 
-def acknowledgement(view: ClusterView, *hosts: HostView) -> str:
-    """Return the value that acknowledges the loss of these hosts.
+def acknowledgement(view: ClusterView, *hosts: HostView, reinstalled: HostView | None = None) -> str:
+    """Return the value that acknowledges the loss of these hosts, or confirms that one was reinstalled.
 
     It keeps the earlier acknowledgements of hosts that are not removed yet.
     """
+    earlier = acknowledgements(view.state, view.annotations)
     values = []
     for host in view.hosts.values():
-        if host in hosts or acknowledged(view, host):
-            machine_id = host.entry.machine_id if host.entry else "?"
-            values.append(unused_value(view.state, ACKNOWLEDGE_LOST_ANNOTATION, f"{host.name}={machine_id}"))
-    return ",".join(values)
+        machine_id = host.entry.machine_id if host.entry else "?"
+        was_confirmed = bool(new_host_key(host)) and (host.name, confirmation(host)) in earlier
+        if host is reinstalled or (was_confirmed and host not in hosts):
+            values.append(f"{host.name}={confirmation(host)}")
+        elif host in hosts or (host.name, machine_id) in earlier:
+            values.append(f"{host.name}={machine_id}")
+    return ",".join(unused_value(view.state, ACKNOWLEDGE_LOST_ANNOTATION, value) for value in values)
 
 
 def down_host_remedy(view: ClusterView, host: HostView) -> str:

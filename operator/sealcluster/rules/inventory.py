@@ -15,6 +15,8 @@ def new_entry(view: ClusterView, host: HostView) -> InventoryEntry:
     assert host.facts is not None
     preparing = bool(host_scripts(view, host)) and not host.has_begun_to_join
     identity = InventoryEntry(host.name, "", 0, (), host.facts.machine_id, host.host_key, preparing=preparing)
+    if known := host.entry or view.state.first_keys.get(host.name):
+        identity = replace(identity, replaced_keys=known.replaced_keys)
     return _by_spec(view, host, identity)
 
 

@@ -1,6 +1,7 @@
 """Decides which host keys are accepted, and explains refused ones.
 
-If the user's known_hosts text lists the host, it decides. Otherwise the recorded key decides. A host without either is accepted only
+If the user's known_hosts text lists the host, it decides, except for keys that a confirmed reinstallation has replaced.
+Otherwise the recorded key decides. A host without either is accepted only
 under trust on first use. Checking is always on: without known keys the list of trusted keys is empty, not absent.
 """
 
@@ -12,7 +13,7 @@ import asyncssh
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import KNOWN_HOSTS_SECRET, worded
-from sealcluster.core.errors import HostKeyMismatch, TerminalError
+from sealcluster.core.errors import HostKeyMismatch, RefusedKey, TerminalError
 from sealcluster.core.ports import HostKeyPolicy
 from sealcluster.render.fingerprint import fingerprint
 from sealcluster.ssh import known_hosts
@@ -60,7 +61,9 @@ class Trust:
                     host=host,
                     remedy="correct the known_hosts text; each line has the form `<names> <type> <base64>`",
                 ) from error
-        if not keys and not authorities and policy.pinned:
+        has_only_authorities = bool(authorities) and not keys
+        keys = tuple(key for key in keys if key.get_fingerprint() not in policy.replaced)
+        if not keys and not has_only_authorities and policy.pinned:
             try:
                 keys = (asyncssh.import_public_key(policy.pinned),)
             except asyncssh.KeyImportError as error:
@@ -110,7 +113,7 @@ def changed_key(host: str, key: str, expected: tuple[str, ...]) -> HostKeyMismat
     """Return the error for a host that shows this public key instead of one with these fingerprints."""
     return HostKeyMismatch(
         f"checking the host key of {host}: the host presented {fingerprint(key)}, expected {' or '.join(expected)}",
-        fingerprint(key),
+        RefusedKey(key, expected),
         host=host,
         remedy=worded(
             "this may be a man-in-the-middle attack, so compare the fingerprint on the host's console;"

@@ -32,6 +32,7 @@ from sealcluster.rules.etcd.data_loss import data_loss_problems
 from sealcluster.rules.etcd.health import NOSPACE, alarms, member_differences, space_warning
 from sealcluster.rules.names import PULL_IMAGES
 from sealcluster.rules.power.messages import explained_error
+from sealcluster.rules.reinstallation import with_ways_back
 from sealcluster.rules.treatment import goes_on_by_itself
 from sealcluster.rules.waits import PORT_TEST
 from sealcluster.status.add_ons import add_on_statuses, network_add_on_starts
@@ -245,7 +246,7 @@ def all_problems(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[Pro
     found += view.problems
     found += [p for plan in plans.values() for p in plan.problems]
     found += [f.problem for f in view.failures.values()]
-    return tuple(dict.fromkeys(_with_remedy(view, p) for p in found))
+    return tuple(dict.fromkeys(_with_remedy(view, p) for p in with_ways_back(view, found)))
 
 
 def _with_remedy(view: ClusterView, problem: Problem) -> Problem:

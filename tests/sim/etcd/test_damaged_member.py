@@ -109,7 +109,7 @@ def test_without_a_quorum_the_remedy_restores_the_best_data(members, damaged, ke
         write(sim, "after-the-snapshot")
         for name in HOSTS[:damaged]:
             garble(sim.kube, sim.machine(name))
-        await restore(sim, command_in(await stalled(sim, "restore etcd: "))[RESTORE_ANNOTATION])
+        await restore(sim, command_in(await stalled(sim, ", which lack"))[RESTORE_ANNOTATION])
         await sim.settled()
         assert has(sim, "after-the-snapshot") == keeps_writes
 

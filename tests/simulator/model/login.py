@@ -44,10 +44,10 @@ def authenticate(machine: Machine, target: HostTarget) -> None:
 
 
 def _check_key(shown: str, address: str, policy: HostKeyPolicy, host: str) -> None:
-    if policy.known_hosts is not None and shown in policy.known_hosts:
+    if policy.known_hosts is not None and shown in policy.known_hosts and fingerprint(shown) not in policy.replaced:
         return
     lines = (line.partition(" ") for line in (policy.known_hosts or "").splitlines())
-    listed = tuple(fingerprint(key) for names, _, key in lines if address in names.split(","))
+    listed = tuple(fingerprint(key) for names, _, key in lines if address in names.split(",") and fingerprint(key) not in policy.replaced)
     if listed:
         raise changed_key(host, shown, listed)
     if policy.pinned and policy.pinned != shown:

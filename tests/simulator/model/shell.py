@@ -23,20 +23,29 @@ from simulator.model.shutdowns import order_reboot
 BINARIES = ("kubeadm", "kubelet", "kubectl")
 Program = Callable[[Execution, list[str], Mapping[str, str]], Awaitable[None]]
 
-_SEPARATORS = re.compile(r"&&|;|\n")
+_SEPARATORS = re.compile(r";|\n")
 _VARIABLE = re.compile(r"\$\{?([A-Za-z_][A-Za-z0-9_]*)\}?")
 _DEPTH = 8
 
 
 async def bash(run: Execution, cwd: str, text: str, env: Mapping[str, str], depth: int = 0) -> None:
-    """Run commands one after another. Raises `Failed` at the first one that fails."""
+    """Run commands one after another. Raises `Failed` if the last one fails or, after ``set -e``, an earlier one."""
     if depth > _DEPTH:
         raise Failed(2, "bash: scripts call each other without end")
-    for raw in _SEPARATORS.split(text):
-        line = raw.strip()
-        if line and not line.startswith("#"):
-            words = shlex.split(_VARIABLE.sub(lambda m: env.get(m.group(1), ""), line))
-            cwd = await _command(run, cwd, words, env, depth)
+    lines = [line for raw in _SEPARATORS.split(text) if (line := raw.strip()) and not line.startswith("#")]
+    stops_at_failure = False
+    for number, line in enumerate(lines, 1):
+        stops_at_failure = stops_at_failure or line.startswith("set -e")
+        commands = [shlex.split(_VARIABLE.sub(lambda m: env.get(m.group(1), ""), each)) for each in line.split("&&")]
+        for words in filter(None, commands):
+            try:
+                cwd = await _command(run, cwd, words, env, depth)
+            except Failed as failure:
+                ends_script = words[0] == "exit" or (stops_at_failure and words is commands[-1])
+                if ends_script or number == len(lines):
+                    raise
+                run.log.append(str(failure))
+                break
 
 
 async def _command(run: Execution, cwd: str, words: list[str], env: Mapping[str, str], depth: int) -> str:

@@ -101,7 +101,7 @@ def test_a_wrong_password_stops_the_command_with_a_remedy(cli):
     cli.password.write_text("wrong")
     done = cli.run()
     assert done.code == 3
-    assert "stopped: logging in as root: permission denied\n  remedy: correct the credentials Secret" in done.err
+    assert "as root: permission denied (password offered)\n  remedy: check the login name" in done.err
     cli.password.write_text("secret")
     assert cli.run().code == 0
 

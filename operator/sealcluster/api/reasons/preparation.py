@@ -148,7 +148,8 @@ PREPARATION: Mapping[Reason, Entry] = {
         "The SSH host key of the host or of its bastion differs from the recorded or listed key. Either the machine was "
         "reinstalled, or somebody intercepts the connection.",
         worded(
-            "Find out which of the two happened. If the new key is genuine, list it in {}. For a host "
+            "Find out which of the two happened. For a reinstalled host, run the command in the message. "
+            "If only the key has changed, list it in {}. For a host "
             "that SealCluster has not changed yet, you can also remove its entry from spec.hosts and add it again.",
             KNOWN_HOSTS,
         ),
@@ -228,7 +229,8 @@ PREPARATION: Mapping[Reason, Entry] = {
         TERMINAL,
         "A different machine answers at the address of the host: its machine ID is not the recorded one.",
         worded(
-            "Replace the entry in spec.hosts by one with a new name, and acknowledge the loss of the old machine with {} HOST=MACHINE-ID. "
+            "For a reinstalled host, run the command in the message. Otherwise correct its address, "
+            "or remove its entry from spec.hosts and acknowledge the loss of the old machine with {} HOST=MACHINE-ID. "
             "Nothing has been changed on the new machine.",
             LOSS,
         ),

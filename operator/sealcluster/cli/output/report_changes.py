@@ -72,7 +72,9 @@ class ReportChanges:
         for host in report.view.hosts.values():
             if host.host_key and host.name not in self._keys:
                 self._keys.add(host.name)
-                if host.entry is None and _trusted_on_first_use(report, host):
+                first = report.view.state.first_keys.get(host.name)
+                is_confirmed = first is not None and bool(first.replaced_keys)
+                if host.entry is None and not is_confirmed and _trusted_on_first_use(report, host):
                     text = f"{host.name}: accepted the host key of {host.address} on first use: {fingerprint(host.host_key)}"
                     found.append(Line("key", text, "cyan"))
         return found

@@ -52,6 +52,8 @@ class HostKeyPolicy:
     """The key that we recorded."""
     known_hosts: str | None = None
     """Content of the user's known_hosts file."""
+    replaced: tuple[str, ...] = ()
+    """Fingerprints of the keys that the host had before it was reinstalled. They no longer count in `known_hosts`."""
 
 
 @dataclass(frozen=True, slots=True)

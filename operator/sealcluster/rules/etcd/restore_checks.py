@@ -33,7 +33,7 @@ from sealcluster.rules.etcd.restore import (
     snapshot_of,
     source_of,
 )
-from sealcluster.rules.host_removal import acknowledged, acknowledgement, out_of_reach, replaced
+from sealcluster.rules.host_removal import acknowledged, acknowledgement, new_host_key, out_of_reach, replaced
 from sealcluster.rules.kubernetes_versions import reason_not_to_roll_back
 from sealcluster.rules.names import ETCD_RESTORE
 
@@ -330,7 +330,7 @@ def _lost_hosts(view: ClusterView, patience: float = LOST_AFTER) -> list[HostVie
     for host in control_plane_on_record(view):
         if not out_of_reach(host):
             continue
-        if host.unreachable_for >= patience or replaced(host) or acknowledged(view, host):
+        if host.unreachable_for >= patience or replaced(host) or new_host_key(host) or acknowledged(view, host):
             lost.append(host)
     return lost
 
@@ -357,7 +357,9 @@ def remedy_for_damage(view: ClusterView) -> str:
     if source is None:
         return "build the control plane again from a backup: sealcluster recover BACKUP --identity FILE --rebuild"
     request = unused_value(view.state, RESTORE_ANNOTATION, source)
-    return offer(f"restore etcd: {restore_command(view, request)}", {RESTORE_ANNOTATION: request}, "repair the control plane")
+    return offer(
+        f"restore {_with_its_loss(request)}: {restore_command(view, request)}", {RESTORE_ANNOTATION: request}, "repair the control plane"
+    )
 
 
 def _best_survivor(view: ClusterView) -> HostView | None:
@@ -401,12 +403,19 @@ def _remedy_for_lost_hosts(view: ClusterView, lost: Sequence[HostView], request:
     """Return the remedy that acknowledges these hosts as lost and restores etcd without them."""
     annotations = {RESTORE_ANNOTATION: request, ACKNOWLEDGE_LOST_ANNOTATION: acknowledgement(view, *lost)}
     command = restore_command(view, request, annotations[ACKNOWLEDGE_LOST_ANNOTATION])
-    host, revision = parse_request(request)
-    what = "a snapshot" if revision else f"etcd from the data of {host}, which lack any writes that it had not applied"
+    what = _with_its_loss(request)
     # `sealcluster restore` removes them itself.
     removal = "remove them from spec.hosts and " if view.managed_by is ManagedBy.OUTSIDE_OPERATOR else ""
     back = _bring_back(view)
     return offer(f"{back} {OR_LOST}, {removal}restore {what}: {command}", annotations, back, [each.name for each in lost])
+
+
+def _with_its_loss(request: str) -> str:
+    """Return what this request restores, and what that costs."""
+    host, revision = parse_request(request)
+    if revision:
+        return "a snapshot, which lacks all later writes"
+    return f"etcd from the data of {host}, which lack any writes that it had not applied"
 
 
 def _bring_back(view: ClusterView) -> str:

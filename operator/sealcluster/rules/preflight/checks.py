@@ -277,9 +277,9 @@ def _check_same_machine(view: ClusterView, host: HostView, facts: HostFacts) -> 
     """Check that the machine that answers has the machine ID on record."""
     recorded_id = host.entry.machine_id if host.entry else facts.machine_id
     message = f"another machine answers at {host.address} than the one that was installed"
-    remedy: str = worded(
-        "remove the host from the spec, acknowledge the loss with {} {}={}, then add the new machine", LOSS, host.name, recorded_id
-    )
+    remedy = f"if {host.name} has another address now, correct it in spec.hosts"
+    if host.claimed:
+        remedy = worded("{}; else remove it from the spec, and acknowledge its loss with {} {}={}", remedy, LOSS, host.name, recorded_id)
     has_our_installation = facts.owner == Owner(view.state.cluster_id, host.name)
     if has_our_installation and recorded_id != facts.machine_id:
         message = f"/etc/machine-id has changed to {facts.machine_id}, but the host still has its host key and its installation"

@@ -1,0 +1,91 @@
+"""Decide how a host returns whose operating system was reinstalled. Pure.
+
+A person confirms it with ``NAME=MACHINE-ID/FINGERPRINT``: the former machine is lost, and this host key is its successor's. The host is
+then removed like any lost one, and joins like any new one. The new key is trusted only once the former machine is released.
+"""
+
+from dataclasses import replace
+
+from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import worded
+from sealcluster.core.host_view import HostView
+from sealcluster.core.plan import Problem
+from sealcluster.core.state import StateRecord
+from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
+from sealcluster.rules import waits
+from sealcluster.rules.commands import loss_command, removal_commands
+from sealcluster.rules.host_removal import acknowledged, acknowledgement, acknowledgements, confirmation, new_host_key, with_losses_served
+
+REFUTED_AFTER = 180.0
+"""The seconds after which a kubelet that still reports refutes a confirmation. Kubernetes notices its end within a minute."""
+_OF_ANOTHER_MACHINE = (Reason.HOST_KEY_MISMATCH, Reason.HOST_IDENTITY_CHANGED)
+
+
+def confirmed_hosts(view: ClusterView) -> list[HostView]:
+    """Return the hosts whose reinstallation a person has confirmed, and whose removal has not begun."""
+    named = ((view.hosts.get(name), value) for name, value in dict.fromkeys(acknowledgements(view.state, view.annotations)))
+    return [host for host, value in named if host is not None and _may_return(view, host) and value == confirmation(host)]
+
+
+def _may_return(view: ClusterView, host: HostView) -> bool:
+    """Return True if another machine answers in the place of a host that is to stay, and the cluster could take it in."""
+    return _is_in_question(view, host) and not _other_way(view, host)
+
+
+def _is_in_question(view: ClusterView, host: HostView) -> bool:
+    return bool(new_host_key(host)) and not host.leaving and not view.deleting
+
+
+def _other_way(view: ClusterView, host: HostView) -> str:
+    """Return what a person must do if this host was reinstalled and a confirmation would not help; empty if one would."""
+    if not view.initialized:
+        return ""
+    if host.was_control_plane and not any(other.was_control_plane and other is not host for other in view.hosts.values()):
+        return "build the control plane again from a backup: sealcluster recover BACKUP --identity FILE --rebuild"
+    if not view.cluster.reachable:
+        return "it can join again once an API server answers"
+    if view.adopted:
+        return f"remove it, because no host joins an adopted cluster: {removal_commands(view, host.name, acknowledgement(view, host))}"
+    return ""
+
+
+def sign_of_life(view: ClusterView, host: HostView) -> Wait | None:
+    """Return the wait for the former machine to fall silent. While it works, only its key has changed, or somebody poses as it."""
+    node = view.node(host)
+    if node is None or node.stale:
+        return None
+    return waits.for_time(f"the kubelet of the former {host.name} to stop, which shows that it was reinstalled", host.name)
+
+
+def with_confirmation(view: ClusterView, state: StateRecord, host: HostView) -> StateRecord:
+    """Return the record with the successor's key. A later command or operator goes on without the annotation."""
+    assert host.entry is not None
+    replaced = (*host.entry.replaced_keys, *(host.refused_key.expected if host.refused_key else ()))
+    return with_losses_served(view, state, host.name).with_changed_host(host.name, next_host_key=new_host_key(host), replaced_keys=replaced)
+
+
+def with_ways_back(view: ClusterView, problems: list[Problem]) -> list[Problem]:
+    """Return the problems with the way back for each host that may be reinstalled, and without those that a person has answered."""
+    found = []
+    for problem in problems:
+        host = view.hosts.get(problem.host)
+        if host is None or problem.reason not in _OF_ANOTHER_MACHINE:
+            found.append(problem)
+        elif not _is_answered(view, host):
+            found.append(_with_way_back(view, host, problem) if _is_in_question(view, host) else problem)
+    return found
+
+
+def _is_answered(view: ClusterView, host: HostView) -> bool:
+    if host.leaving or view.deleting:
+        return acknowledged(view, host)
+    # A person who was wrong must see the problem again, because its other remedy is the one that helps.
+    is_refuted = sign_of_life(view, host) is not None and host.unreachable_for >= REFUTED_AFTER
+    return not is_refuted and host in confirmed_hosts(view)
+
+
+def _with_way_back(view: ClusterView, host: HostView, problem: Problem) -> Problem:
+    command = loss_command(view, acknowledgement(view, reinstalled=host))
+    way = _other_way(view, host) or f"give up the data that it had, local volumes included, and let it join again: {command}"
+    return replace(problem, remedy=worded("{}; if it was reinstalled, {}", problem.remedy, way))
