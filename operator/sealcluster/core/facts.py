@@ -381,6 +381,8 @@ class HostFacts:
     """The same for the host's pods."""
     misses_service_changes: bool = False
     """True if that probe has found old Services working, and the latest changes missing."""
+    proxy_error: str = ""
+    """The last recent error in the log of kube-proxy. It is read only if the latest changes are missing."""
     kubelet_server: str = ""
     """URL of the API in the kubelet's kubeconfig; empty: it has none."""
     api_addresses: tuple[str, ...] = ()

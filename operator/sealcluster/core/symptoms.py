@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 
 from sealcluster.core.facts import HostFacts
-from sealcluster.core.paths import MANIFESTS
+from sealcluster.core.paths import MANIFESTS, PULL_UNIT
 
 LASTING = 30.0
 """Seconds for which every observation must show a symptom before it counts. A restart or a busy moment is over by then."""
@@ -19,6 +19,7 @@ RUNTIME, SHIM, KUBELET = "containerd", "image-cri-shim", "kubelet"
 STATIC_PODS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
 """The static pods of the control plane, in the order in which they need each other."""
 KUBE_PROXY = "kube-proxy"
+REGISTRIES = ("registry", PULL_UNIT)
 DISK_TEST, POD_TEST, POD_NETWORK_TEST = "disk", "pod", "pod-network"
 """Names in `HostFacts.pending_tests`. The other tests have the name of their unit or container."""
 NO_ANSWER_YET = "no answer yet"
@@ -39,15 +40,17 @@ class Part(Enum):
     PROXY = auto()
     """A worker's load balancer, or kube-proxy."""
     POD_NETWORK = auto()
+    REGISTRY = auto()
+    """A registry that hangs. The kernel accepts its connections, so pulls do not go on to a copy."""
     UNANSWERED = auto()
     """Any part whose test has no answer yet. The host may only be slow, so it gets no repair, but it has not passed either."""
     LEASE = auto()
     ADMISSION = auto()
 
 
-REPAIRABLE = (Part.UNIT, Part.POD, Part.PROXY, Part.POD_NETWORK)
+REPAIRABLE = (Part.UNIT, Part.POD, Part.PROXY, Part.POD_NETWORK, Part.REGISTRY)
 """The parts that a restart, a reboot or a rebuild may repair. Static pods crash for causes that survive these."""
-ONLY_RESTARTED = (Part.PROXY,)
+ONLY_RESTARTED = (Part.PROXY, Part.REGISTRY)
 """Those of them that are never a reason to interrupt the host."""
 
 
@@ -75,12 +78,14 @@ def symptoms(facts: HostFacts) -> Iterator[Symptom]:
         elif pod in facts.silent_containers:
             yield _of_test(facts, pod)
     yield from (_of_test(facts, name) for name in facts.silent_containers if name not in STATIC_PODS)
-    pending_containers = set(facts.pending_tests) - {DISK_TEST, RUNTIME, KUBELET, POD_TEST, POD_NETWORK_TEST}
+    pending_containers = set(facts.pending_tests) - {DISK_TEST, RUNTIME, KUBELET, POD_TEST, POD_NETWORK_TEST, *REGISTRIES}
     may_have_another_cause = facts.silent_containers or pending_containers  # such as a load balancer that hangs
     if facts.misses_service_changes and not may_have_another_cause:
-        yield Symptom(Part.PROXY, KUBE_PROXY, "kube-proxy does not follow changes of Services", _read_container_log(KUBE_PROXY))
+        text = ": ".join(filter(None, ("kube-proxy does not follow changes of Services", facts.proxy_error)))
+        yield Symptom(Part.PROXY, KUBE_PROXY, text, _read_container_log(KUBE_PROXY))
     if facts.pod_network_failure and POD_NETWORK_TEST not in facts.pending_tests:
         yield _of_test(facts, POD_NETWORK_TEST)
+    yield from (_of_test(facts, unit) for unit in REGISTRIES if unit in facts.silent_units)
     for test in facts.pending_tests:
         feared = _of_test(facts, test)
         yield Symptom(Part.UNANSWERED, test, f"{feared.text} (the host may only be slow)", feared.remedy)
@@ -117,8 +122,9 @@ def _of_test(facts: HostFacts, test: str) -> Symptom:
     if test == POD_NETWORK_TEST:
         remedy = "check /etc/cni/net.d on the host, and the log of the pod network's pod there"
         return Symptom(Part.POD_NETWORK, "the pod network", f"a pod gets no network: {facts.pod_network_failure}", remedy)
-    if test in (RUNTIME, KUBELET):
-        return Symptom(Part.UNIT, test, f"{test}.service runs but does not answer", f"read its log on the host: journalctl -u {test}")
+    if test in (RUNTIME, KUBELET, *REGISTRIES):
+        part = Part.REGISTRY if test in REGISTRIES else Part.UNIT
+        return Symptom(part, test, f"{test}.service runs but does not answer", f"read its log on the host: journalctl -u {test}")
     part = Part.STATIC_POD if test in STATIC_PODS else Part.PROXY
     return Symptom(part, test, f"{test} runs but does not answer", _read_container_log(test))
 

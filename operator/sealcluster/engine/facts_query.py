@@ -13,7 +13,7 @@ from sealcluster.core.key_files import SIGNING_FILES
 from sealcluster.core.needs import USUAL, Needs, needs_of
 from sealcluster.core.network_facts import NetworkQuery
 from sealcluster.core.ports import FactsQuery
-from sealcluster.core.symptoms import KUBE_PROXY, RUNTIME, STATIC_PODS
+from sealcluster.core.symptoms import KUBE_PROXY, REGISTRIES, RUNTIME, STATIC_PODS
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
@@ -53,6 +53,7 @@ def facts_query(known: Knowledge, name: str, network: NetworkQuery | None = None
         volumes=volume_directories(spec),
         static_pods=tuple(zip(STATIC_PODS, (2379, int(spec.endpoint.port), 10257, 10259), strict=True)) if has_etcd else (),
         proxies=_proxies(known, host),
+        registries=tuple(zip(REGISTRIES, (int(spec.registry.port), spec.pull_port), strict=True)) if in_inventory else (),
         pod=_is_pod_test_due(known, host, has_network=network is not None),
         etcd=has_etcd,
         certificates=in_inventory and host.is_control_plane,

@@ -62,6 +62,7 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
         "NETWORK": probe_lines(query.network),
         "STATIC_PODS": [f"{name} {port:04X}" for name, port in query.static_pods],
         "PROXIES": [f"{name} {port:04X}" for name, port in query.proxies],
+        "REGISTRIES": [f"{unit} {port:04X}" for unit, port in query.registries],
         "POD_WAIT": POD_WAIT,
         "REGISTRY": query.registry,
         "VOLUMES": list(query.volumes),
@@ -183,6 +184,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         data=parse_data(lines),
         mounts=parse_mounts(lines),
         registry_empty="registry-empty" in raw,
+        proxy_error=_proxy_error(lines("network")),
         pod_crashes=_crashes(query, lines),
         damaged_manifests=frozenset(f"{name}.yaml" for name, _ in query.static_pods if f"damaged-manifest {name}.yaml" in raw),
         own_elections=frozenset(lines("own-elections")),
@@ -233,6 +235,12 @@ def _last_error(unit: str, log: list[str]) -> str:
     errors = [line for line in own if _ERROR.search(line)]
     line = (errors or own or log or [""])[-1]
     return _quoted(_TIMESTAMP.sub("", line), 2 * MAX_LINE)
+
+
+def _proxy_error(probe: list[str]) -> str:
+    """Return the error of kube-proxy that a failed probe has printed, without the fields that say where in its code that was."""
+    log = [line.removeprefix("kube-proxy ").partition(" logger=")[0] for line in probe if line.startswith("kube-proxy ")]
+    return _last_error("kube-proxy", log).replace('\\"', '"')
 
 
 def _crashes(query: FactsQuery, lines: Callable[[str], list[str]]) -> dict[str, str]:

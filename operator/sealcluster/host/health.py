@@ -66,10 +66,11 @@ def with_test_results(facts: HostFacts, lines: Lines, query: FactsQuery) -> Host
     """Return the facts with the results of all timed tests."""
     has_leaked = bool(lines("leaked-addresses"))
     containers = [name for name, _ in (*query.static_pods, *query.proxies)]
+    registries = [unit for unit, _ in query.registries]
     results = {
         DISK_TEST: judge(lines(f"test {DISK_TEST}"), lambda said: _first_of(_DISK_ERRORS, said)),
         RUNTIME: judge(lines(f"test {RUNTIME}"), lambda said: _runtime_refusal(said, facts)),
-        **{name: judge(lines(f"test {name}")) for name in (KUBELET, *containers)},
+        **{name: judge(lines(f"test {name}")) for name in (KUBELET, *containers, *registries)},
     }
     for name in (POD_TEST, POD_NETWORK_TEST):
         results[name] = judge(lines(f"test {name}"), lambda said: _sandbox_refusal(said, has_leaked=has_leaked))
@@ -80,7 +81,7 @@ def with_test_results(facts: HostFacts, lines: Lines, query: FactsQuery) -> Host
         facts,
         unwritable=(*facts.unwritable, "/var/lib/sealcluster") if results[DISK_TEST].refusal else facts.unwritable,
         has_silent_disk=bool(results[DISK_TEST].given_up_after),
-        silent_units=tuple(unit for unit in (RUNTIME, KUBELET) if results[unit].has_failed),
+        silent_units=tuple(unit for unit in (RUNTIME, KUBELET, *registries) if results[unit].has_failed),
         silent_containers=tuple(name for name in containers if results[name].has_failed),
         pod_failure=_why_no_pod(results[POD_TEST], ""),
         pod_network_failure=_why_no_pod(results[POD_NETWORK_TEST], _waiting_plugins(lines("cni-processes"))),

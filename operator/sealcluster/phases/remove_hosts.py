@@ -232,7 +232,7 @@ class RemoveHosts(Phase):
             remedy = "no action needed"
             problems.append(Problem(Reason.NODES_NOT_READY, text, host.name, self.name, remedy, terminal=False))
             may_still_register = not host.node_replaced and host.node_missing_for < NODE_MISSING_FOR
-            if may_still_register:
+            if may_still_register and host.name not in view.state.allowed_rejoins:  # a person who has asked need not wait
                 continue
             ahead = control_plane_ahead if host.is_control_plane else workers_ahead
             limit = 1 if host.is_control_plane else max(1, max_unavailable(view))

@@ -83,7 +83,7 @@ def units_to_restart(view: ClusterView, host: HostView) -> tuple[str, ...]:
 
     Unless a person asks, a running containerd is not made to read files that it might refuse.
     """
-    symptoms = (symptom for symptom in repairable(view, host) if symptom.part in (Part.UNIT, Part.POD))
+    symptoms = (symptom for symptom in repairable(view, host) if symptom.part in (Part.UNIT, Part.POD, Part.REGISTRY))
     return tuple(dict.fromkeys(each.subject for each in symptoms if is_asked(view, host) or not _risks_runtime(host, each)))
 
 
@@ -138,7 +138,7 @@ def _restart(view: ClusterView, host: HostView, symptom: Symptom, sick: list[str
         if host.steady_for < CONFIRMED:
             return _waiting(host, symptom, f"more tests of {host.name}")
         if len(sick) > max(1, len(view.desired) // 2):
-            return _needs_person(host, symptom, _together(sick), repair_command(view, host.name))
+            return _left_to_person(view, host, symptom, _together(sick), sick)
     if _age(view, host, RESTART.name) < BETWEEN_RESTARTS:
         return _waiting(host, symptom, f"{BETWEEN_RESTARTS / 60:.0f} minutes to pass since the last repair of {host.name}")
     return Action(PHASE, RESTART, host.name, why=symptom.text, repairs=True)
@@ -197,7 +197,16 @@ def _earned_step(view: ClusterView, host: HostView, symptom: Symptom, sick: list
         why = f"it gets no {step.name}, because {doubt}"
     else:
         return step
-    return _needs_person(host, symptom, why, repair_command(view, host.name))
+    return _left_to_person(view, host, symptom, why, sick)
+
+
+def _left_to_person(view: ClusterView, host: HostView, symptom: Symptom, why: str, sick: list[str]) -> Problem:
+    """Return the problem of a step that only a request would allow. None is offered for a fault that many hosts share."""
+    sharing = [name for name in sick if symptom in view.hosts[name].symptoms]
+    if not are_too_many(view, sharing):
+        return _needs_person(host, symptom, why, repair_command(view, host.name))
+    remedy = f"{symptom.remedy}; fix what these hosts have in common, and restart {symptom.subject} where it still fails then"
+    return replace(_needs_person(host, symptom, _together(sharing)), remedy=remedy)
 
 
 def _may_have_pods(view: ClusterView, host: HostView, step: ActionType) -> bool:
@@ -315,5 +324,6 @@ def _waiting(host: HostView, symptom: Symptom, text: str) -> Action:
 
 
 def _needs_person(host: HostView, symptom: Symptom, why: str, command: str = "") -> Problem:
-    remedy = f"{symptom.remedy}; or allow a reboot and a rebuild: {command}" if command else symptom.remedy
+    steps = "a restart" if symptom.part in ONLY_RESTARTED else "a reboot and a rebuild"
+    remedy = f"{symptom.remedy}; or allow {steps}: {command}" if command else symptom.remedy
     return Problem(Reason.HOST_NEEDS_REPAIR, f"{host.name}: {symptom.text}; {why}", host.name, PHASE, remedy)

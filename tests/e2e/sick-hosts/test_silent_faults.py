@@ -170,6 +170,31 @@ def test_a_fault_of_the_second_round_is_named_and_a_proxy_heals(second_round, fa
     assert second_round[fault].result() is None
 
 
+def test_a_hung_registry_is_named_and_restarted(here):
+    here.ready(seconds=FIVE_MINUTES)
+    with broken(here, "m1", "systemctl kill -s STOP registry", "systemctl kill -s CONT registry"):
+        assert_named(here, "m1: registry.service runs but does not answer", FIVE_MINUTES)
+        here.ready(seconds=FIVE_MINUTES)
+        assert repairs(here.site.lab.machines)["m1"][-1] == "restart"
+
+
+def test_the_error_of_kube_proxies_without_their_role_is_quoted_and_no_repair_is_offered(here, cluster):
+    def stalled_together():
+        message = here.condition("Stalled").get("message", "")
+        return "fail together" in message and message
+
+    cluster.kubectl("delete", "clusterrolebinding", "kubeadm:node-proxier")
+    try:
+        run(here, "m1", "kill -KILL $(pidof kube-apiserver)")  # open watches would go on for up to ten minutes
+        message = wait_for("Stalled with a common cause", stalled_together, 2 * FIVE_MINUTES, every=5)
+        assert "forbidden" in message
+        assert "rebuild" not in message
+    finally:
+        binding = ("kubeadm:node-proxier", "--clusterrole=system:node-proxier", "--serviceaccount=kube-system:kube-proxy")
+        cluster.kubectl("create", "clusterrolebinding", *binding)
+    here.ready(seconds=FIVE_MINUTES)
+
+
 def test_a_typo_for_the_kubelet_of_the_only_control_plane_host_is_left_to_a_person_while_the_api_serves(here, cluster):
     fault = FAULTS["mistyped-kubelet-flag"]
     api_server = run(here, "m1", "pidof kube-apiserver")

@@ -64,6 +64,27 @@ def test_a_kube_proxy_that_has_lost_the_api_is_named_and_restarted():
     simulate(spec(), scenario, prepare=with_canary)
 
 
+def test_a_fault_of_every_kube_proxy_is_quoted_and_no_repair_is_offered():
+    async def scenario(sim):
+        for machine in sim.model.machines.values():
+            machine.units.sicken("kube-proxy", "services is forbidden", "person", sim.model.now())
+        report = await sim.until(lambda report: report.blocked, 2 * FIVE_MINUTES)
+        assert says(report, "Services: services is forbidden; 3 hosts fail together")
+        assert not any("repair" in problem.remedy for problem in report.problems)
+
+    simulate(spec(), scenario, prepare=with_canary)
+
+
+def test_a_hung_registry_is_named_and_restarted():
+    async def scenario(sim):
+        sim.machine("m1").units.sicken("registry", "", "restart", sim.model.now())
+        await sim.until(lambda report: says(report, "m1: registry.service runs but does not answer"), 120)
+        await sim.settled(FIVE_MINUTES)
+        assert repairs(sim) == [("m1", "repair-restart")]
+
+    simulate(spec(), scenario, prepare=with_canary)
+
+
 def test_if_its_restart_does_not_help_a_person_is_called_and_nothing_reboots():
     async def scenario(sim):
         sim.machine("w1").units.sicken("kube-proxy", "stale", "reboot", sim.model.now())

@@ -139,6 +139,8 @@ OPERATIONS: dict[str, Operation] = {
     "lost-workloads": Operation(faults.lose_workloads, _WITH_IMAGES, hosts=2, weight=0.5),
     "sick-host": Operation(faults.sicken_host),
     "incurable-host": Operation(faults.sicken_for_good, weight=0.5),
+    "hung-registry": Operation(faults.hang_registry, weight=0.5),
+    "common-fault": Operation(faults.sicken_all, hosts=2, once=True, weight=0.5),
     "unread-edit": Operation(faults.edit_unread, weight=0.5),
     "missing-disk": Operation(disks.lose_disk, weight=0.5),
     "wrong-disk": Operation(disks.mount_wrong_disk, _WITH_IMAGES, weight=0.3),

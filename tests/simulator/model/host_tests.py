@@ -25,7 +25,7 @@ def balancers_of(machine: Machine) -> list[str]:
 def _durations(machine: Machine, query: FactsQuery) -> dict[str, float]:
     """Return the seconds that each test of this query takes, unless it ends at once."""
     units = machine.units
-    found = {name: units.needs(name) for name in ("containerd", "kubelet") if units.active(name)}
+    found = {name: units.needs(name) for name in ("containerd", "kubelet", *dict(query.registries)) if units.active(name)}
     if units.refusals or units.delays:
         proxies = {"kube-proxy": units.needs("kube-proxy")} | dict.fromkeys(balancers_of(machine), units.needs("balancer"))
         found = {"disk": units.needs("disk")} | found | {name: proxies.get(name, 0.0) for name, _ in query.proxies}
@@ -66,7 +66,7 @@ def with_test_results(facts: HostFacts, machine: Machine, query: FactsQuery, now
         facts,
         pending_tests=tuple(pending),
         has_silent_disk="disk" in failed,
-        silent_units=tuple(test for test in failed if test in ("containerd", "kubelet")),
+        silent_units=tuple(test for test in failed if test in machine.units.table),
         silent_containers=tuple(name for name, _ in query.proxies if name in failed),
         pod_failure=words.get("pod", facts.pod_failure),
         pod_network_failure=words.get("pod-network", facts.pod_network_failure),

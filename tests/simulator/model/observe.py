@@ -143,6 +143,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         hosts_overridden=etc_hosts.overridden(machine.hosts_text),
         units={name: machine.units.table[name].state for name in query.units if name in machine.units.table},
         unit_errors={name: unit.error for name, unit in machine.units.table.items() if unit.state in ("activating", "failed")},
+        proxy_error=machine.units.refusals.get("kube-proxy", "") if query.network else "",
         has_leaked_addresses=bool(refusals) and machine.units.has_leaked_addresses(),
         pod_failure=refusals.get("pod", ""),
         pod_network_failure=refusals.get("network") or refusals.get("pod", ""),

@@ -55,6 +55,8 @@ def listens(server: Machine, port: int) -> bool:
 
 def refusal(server: Machine, client: Client) -> str:
     """Return why a registry that listens serves this client nothing; empty if it does."""
+    if not server.units.answers("registry" if client.port == server.registry.port else paths.PULL_UNIT):
+        return "timeout awaiting response headers"
     if client.authority is None:
         return "" if client.login is None or server.registry.admits(*client.login) else "401 Unauthorized"
     if not _trusts(client.authority, server.registry.certificates):

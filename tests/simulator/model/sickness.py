@@ -56,6 +56,7 @@ INCURABLE = {
     "mistyped-plugin": Sickness("network", 'plugin type="tuning" failed (add): invalid sysctl key', "person"),
 }
 """More faults that survive every step."""
+OF_REGISTRY = {"hung-registry": Sickness("registry", "", "restart")}
 OF_PODS = {
     "pod-hangs-runtime": Sickness("containerd", "", "eviction"),
     "pod-takes-inotify": Sickness("pod", "failed to create shim task: too many open files", "eviction"),

@@ -99,6 +99,8 @@ class FactsQuery:
     """Name and port of the static pods to test. Manifest and container are examined only where nothing listens."""
     proxies: tuple[tuple[str, int], ...] = ()
     """Container name and port of kube-proxy and the load balancers, which are tested where they run. The port is 0 if there is none."""
+    registries: tuple[tuple[str, int], ...] = ()
+    """Unit and port of the registries, which are tested where they listen."""
     pod: bool = False
     """Start a sandbox and remove it again, for `HostFacts.pod_failure`."""
     etcd: bool = False

@@ -9,7 +9,7 @@ from simulator.day_two.administrator import Administrator
 from simulator.day_two.lasting import Fault, has_reason, names_host, network_names
 from simulator.model import containerd, lost_nodes
 from simulator.model.machine import Machine
-from simulator.model.sickness import INCURABLE, OF_PODS, SICKNESSES
+from simulator.model.sickness import INCURABLE, OF_PODS, OF_REGISTRY, SICKNESSES
 
 
 def stays_down(admin: Administrator, machine: Machine, delay: float = 0.0) -> None:
@@ -213,6 +213,18 @@ async def sicken_for_good(admin: Administrator) -> None:
     await _sicken(admin, admin.any_host(), admin.rng.choice([*INCURABLE, *OF_PODS]))
 
 
+async def hang_registry(admin: Administrator) -> None:
+    """Let a registry hang."""
+    if serving := [machine.name for machine in admin.control_plane() if machine.units.answers("registry")]:
+        await _sicken(admin, admin.rng.choice(serving), "hung-registry")
+
+
+async def sicken_all(admin: Administrator) -> None:
+    """Let a playbook make the same mistake on one host after another."""
+    for name in [host["name"] for host in admin.hosts]:
+        await _sicken(admin, name, "mistyped-plugin")
+
+
 async def _sicken(admin: Administrator, name: str, kind: str) -> None:
     machine = admin.model.machine(name)
     if admin.rng.random() < 0.5:
@@ -222,7 +234,7 @@ async def _sicken(admin: Administrator, name: str, kind: str) -> None:
         admin.kube.deleted_addons.add(kind)
     if kind == "coredns" or admin.has_foreign_hosts() or name not in admin.kube.nodes or not machine.units.answers("kubelet"):
         return
-    sickness = (SICKNESSES | INCURABLE | OF_PODS)[kind]
+    sickness = (SICKNESSES | INCURABLE | OF_PODS | OF_REGISTRY)[kind]
     sickness.befall(machine, admin.model.now())
     admin.faults.append(
         Fault(

@@ -135,6 +135,15 @@ test_proxy() {
 	fi
 }
 
+# test_registry <unit> <hexadecimal port>. One with TLS refuses this request, which is an answer too.
+test_registry() {
+	if listens "$2" && [ -f "$R/etc/systemd/system/$1.service" ]; then
+		test_quickly_first "$1" "$process_patience" bash -c "$ask_health" "$((0x$2))"
+	else
+		forget_test "$1"
+	fi
+}
+
 # test_units <their states> <unit>...
 test_units() {
 	states=$1

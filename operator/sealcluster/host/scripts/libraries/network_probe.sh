@@ -106,6 +106,12 @@ probe_from_pods() {
 	outcome=silent
 }
 
+# Prints "kube-proxy <its last error>", if it has logged one lately.
+show_proxy_error() {
+	container=$(timeout 2 crictl ps -q --name '^kube-proxy$' --label io.kubernetes.pod.namespace=kube-system) && [ -n "$container" ] || return 0
+	timeout 2 crictl logs --since 5m --tail 200 "${container%%[!0-9a-z]*}" 2>&1 | sed -n 's/^E[0-9]\{4\} /kube-proxy &/p' | tail -n 1 | cut -c 1-1000
+}
+
 # probe_address <kind> <address> <query>. Pods try only what the host reaches, so their silence points to the way through the host.
 probe_address() {
 	case $1 in
@@ -114,6 +120,7 @@ probe_address() {
 	dns) probe_dns "$2" "$3" ;;
 	canary)
 		probe_canary "$2" "$3"
+		[ "$outcome" = answered ] || show_proxy_error 2>/dev/null
 		senders='' # pods get the rules that their host has
 		;;
 	esac

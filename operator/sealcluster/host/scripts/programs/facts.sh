@@ -2,7 +2,7 @@
 # Uses: base etcd shutdown firewall_state network_probe
 # Inputs: R N UNITS FILES DIRECTORIES PROBE NETWORK PORTS TOOLS MODULES WRITABLE WANT_ADDRESS WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
 # Uses: health data_markers mounts node_files
-# Inputs: STATIC_PODS PROXIES REGISTRY VOLUMES WANT_POD POD_WAIT
+# Inputs: STATIC_PODS PROXIES REGISTRIES REGISTRY VOLUMES WANT_POD POD_WAIT
 # Uses: image_content containerd_config
 # Inputs: IMAGE_ROOT IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
 # Uses: next_boot forbidden_modules
@@ -199,6 +199,7 @@ if [ -n "$is_node" ]; then
 	test_runtime
 	test_kubelet
 	test_each test_proxy "$PROXIES"
+	test_each test_registry "$REGISTRIES"
 	[ -z "$WANT_POD" ] || [ -n "${runtime_silent:-}" ] || test_pod
 	test_each test_static_pod "$STATIC_PODS"
 fi 2>/dev/null
