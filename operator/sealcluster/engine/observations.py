@@ -148,6 +148,10 @@ class Observation:
             pending_tests=(*facts.pending_tests, *pending),
         )
 
+    def is_backing_off(self, login: object, now: float) -> bool:
+        """Return True if an attempt with this login has failed, and the next one is not due."""
+        return self.error is not None and now < self.retry_at and login == self.login
+
     def end_backoff(self) -> None:
         """Let the next observation try an unreachable host, unless that has failed this very moment."""
         is_unreachable = self.error is not None and not self.error.terminal

@@ -271,9 +271,8 @@ class Observer(Knowledge):
             reach = await target(self.desired, self.secrets, spec, entry, self.first_keys)
             if entry is None:
                 reach = _with_observed_key(reach, observation)
-            is_backing_off = observation.error is not None and now < observation.retry_at
             login = (reach.credentials.version, reach.keys.replaced if entry is None else ())
-            if is_backing_off and login == observation.login:
+            if observation.is_backing_off(login, now):
                 return
             observation.login = login
             async with self.budgets.observe:

@@ -70,6 +70,7 @@ from sealcluster.rules.names import JOIN_CONTROL_PLANE, REACHABLE_API_SERVER, ru
 from sealcluster.rules.node_addresses import stranded_member_problem
 from sealcluster.rules.reinstallation import confirmed_hosts, sign_of_life, with_confirmation
 from sealcluster.rules.removal_guards import clients_guard, quorum_guard, reason_to_stay, replacement_guard
+from sealcluster.rules.treatment import is_asked_to_rejoin
 
 _REMOVING = HOST_WORK.also_during(Activity.REMOVAL, Activity.OUTAGE)
 _REJOINING = _REMOVING.needing(Input.KUBEADM_CONFIG, Input.REGISTRY_FILES)
@@ -232,7 +233,7 @@ class RemoveHosts(Phase):
             remedy = "no action needed"
             problems.append(Problem(Reason.NODES_NOT_READY, text, host.name, self.name, remedy, terminal=False))
             may_still_register = not host.node_replaced and host.node_missing_for < NODE_MISSING_FOR
-            if may_still_register and host.name not in view.state.allowed_rejoins:  # a person who has asked need not wait
+            if may_still_register and not is_asked_to_rejoin(view, host):
                 continue
             ahead = control_plane_ahead if host.is_control_plane else workers_ahead
             limit = 1 if host.is_control_plane else max(1, max_unavailable(view))

@@ -76,10 +76,8 @@ def _with_successor_trusted(view: ClusterView, state: StateRecord, host: HostVie
     entry = host.entry
     if host.spec is None or entry is None:
         return state
-    if out_of_reach(host):
-        key = entry.next_host_key
-    else:
-        key = host.host_key if entry.replaced_keys else ""
+    own_key = host.host_key if entry.replaced_keys else ""
+    key = entry.next_host_key if out_of_reach(host) else own_key
     first = FirstKey(str(host.spec.address), int(host.spec.port or view.spec.ssh.port), key, entry.replaced_keys)
     return replace(state, first_keys={**state.first_keys, host.name: first}) if key else state
 

@@ -58,6 +58,12 @@ def is_asked(view: ClusterView, host: HostView) -> bool:
     return host.treatment.asked and abs(view.now - host.treatment.steps.get(REQUEST, view.now)) < REQUEST_LASTS
 
 
+def is_asked_to_rejoin(view: ClusterView, host: HostView) -> bool:
+    """Return True if a recent request, for whichever host, has found this one without its Node."""
+    treated = (view.hosts[name] for name in view.state.treatments if name in view.hosts)
+    return host.name in view.state.allowed_rejoins and any(_age(view, each, REQUEST) < REQUEST_LASTS for each in treated)
+
+
 def may_interrupt(view: ClusterView, host: HostView) -> bool:
     """Return True if the spec or a person allows the repairs that interrupt this host."""
     return is_asked(view, host) or is_automatic(view)

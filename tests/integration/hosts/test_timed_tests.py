@@ -11,6 +11,7 @@ import time
 
 import pytest
 
+from sealcluster.core.network_facts import Canary, NetworkQuery
 from sealcluster.core.ports import FactsQuery
 from sealcluster.core.symptoms import Part, symptoms
 from sealcluster.host.facts import facts_script, parse_facts
@@ -29,10 +30,13 @@ class Host(Sandbox):
         file.write_text(text)
         return file
 
-    def symptoms(self, query):
+    def facts(self, query):
         script = facts_script(self.layout, query, "n0n").encode()
         done = subprocess.run(["sh"], input=script, env={"PATH": self.layout.path}, capture_output=True, timeout=50, check=True)
-        return list(symptoms(parse_facts(done.stdout, "n0n", query, time.time(), time.time())))
+        return parse_facts(done.stdout, "n0n", query, time.time(), time.time())
+
+    def symptoms(self, query):
+        return list(symptoms(self.facts(query)))
 
     def parts(self, query):
         return [symptom.part for symptom in self.symptoms(query)]
@@ -195,3 +199,27 @@ def test_a_runtime_that_is_too_slow_for_the_greeting_of_crictl_is_asked_again(ho
     assert host.parts(POD) == [Part.UNANSWERED]
     host.release("pod")
     assert host.parts(POD) == []
+
+
+@pytest.mark.thorough
+def test_only_a_silent_registry_counts_and_no_other_process_at_its_port(host):
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        query = FactsQuery(registries=(("registry", server.getsockname()[1]),))
+        assert host.parts(query) == []
+        host.write("etc/systemd/system/registry.service")
+        assert host.parts(query) == [Part.UNANSWERED]
+        host.age("registry", 60)
+        assert host.parts(query) == [Part.REGISTRY]
+    assert host.parts(query) == []
+
+
+def test_the_last_error_of_kube_proxy_is_read_only_if_the_canary_is_silent(host):
+    error = r'E0102 10:00:00.000000       1 reflector.go:205] "Failed to watch" err="User \"proxy\" cannot list" logger="UnhandledError"'
+    log = host.write("log", f"E0102 09:59:00.000000 1 a.go:1] earlier\n{error}\nI0102 10:00:01.000000 1 a.go:1] later\n")
+    host.tool("crictl", f"#!/bin/sh\ncase $1 in ps) echo c1 ;; logs) cat {log} >&2 ;; esac\n")
+    with socket.socket() as server:
+        server.bind(("127.0.0.1", 0))
+        query = FactsQuery(network=NetworkQuery(canary=Canary("1", (server.getsockname()[1],), "127.0.0.1")))
+        assert host.facts(query).proxy_error == '"Failed to watch" err="User "proxy" cannot list"'
+        server.listen()
+        assert host.facts(query).proxy_error == ""

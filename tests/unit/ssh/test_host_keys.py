@@ -11,6 +11,7 @@ A, B = (asyncssh.generate_private_key("ssh-ed25519").convert_to_public() for _ i
 RSA = asyncssh.generate_private_key("ssh-rsa", key_size=2048).convert_to_public()
 HERE = f"10.0.0.1 {line_of(A)}\n"
 ELSEWHERE = f"10.0.0.2 {line_of(A)}\n"
+REPLACED = (A.get_fingerprint(),)
 
 CASES = {
     "pinned and shown": (HostKeyPolicy(pinned=line_of(A)), A, True),
@@ -25,6 +26,10 @@ CASES = {
     "known_hosts is about another host, first use allowed": (HostKeyPolicy(True, None, ELSEWHERE), B, True),
     "the user's file overrules what we recorded": (HostKeyPolicy(pinned=line_of(B), known_hosts=HERE), A, True),
     "what we recorded does not overrule the user's file": (HostKeyPolicy(pinned=line_of(B), known_hosts=HERE), B, False),
+    "confirmed in place of the listed key": (HostKeyPolicy(False, line_of(B), HERE, REPLACED), B, True),
+    "listed, but replaced": (HostKeyPolicy(True, line_of(B), HERE, REPLACED), A, False),
+    "confirmed, and a third key listed since": (HostKeyPolicy(False, line_of(B), f"10.0.0.1 {line_of(RSA)}\n", REPLACED), B, False),
+    "confirmed, and revoked since": (HostKeyPolicy(False, line_of(B), f"{HERE}@revoked * {line_of(B)}\n", REPLACED), B, False),
     "revoked": (HostKeyPolicy(True, None, f"@revoked 10.0.0.1 {line_of(A)}\n"), A, False),
 }
 

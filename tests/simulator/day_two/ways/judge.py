@@ -26,7 +26,7 @@ from simulator.forks import result_in_copy
 MOST_REMEDIES = 3
 EFFECT_WITHIN = 600.0
 """Virtual seconds after a command within which the status must say something else."""
-_NAMES_LOST_WRITES = re.compile(r"(writ|everything)[^;:]*\blost|lacks? [^;:]*writ|discard")
+_NAMES_LOST_WRITES = re.compile(r"(writ|everything)[^;]*\blost|lacks? [^;:]*writ|discard")
 
 
 class WaysOut:

@@ -1,0 +1,120 @@
+"""When a reinstalled host is offered its return, and when a confirmation counts."""
+
+from dataclasses import replace
+
+from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, Reason
+from sealcluster.core.errors import RefusedKey
+from sealcluster.core.plan import Problem
+from sealcluster.phases.remove_hosts import RemoveHosts
+from sealcluster.render.fingerprint import fingerprint
+from sealcluster.rules import host_removal
+from sealcluster.rules import reinstallation as rules
+from tables import table
+from unit.core import situations as s
+from unit.core.situations import Says
+
+KEY = "ssh-ed25519 AAAA"
+MISMATCH = Problem(Reason.HOST_KEY_MISMATCH, "another key", remedy="compare")
+
+
+def value(name, key=KEY):
+    return f"{name}=id-{name}/{fingerprint(key)}"
+
+
+def new_key(name):
+    return s.host(name, facts=None, error=MISMATCH, refused_key=RefusedKey(KEY, ("former",)))
+
+
+def acknowledged(text):
+    return s.annotated(ACKNOWLEDGE_LOST_ANNOTATION, text)
+
+
+def confirmed(name):
+    return [new_key(name), acknowledged(value(name)), s.node(name, stale=True)]
+
+
+TRUSTED = [s.host("w1", host_key=KEY), s.facts("w1", machine_id="new")]
+BEGUN = [new_key("w1"), s.entry("w1", leaving=True, next_host_key=KEY)]
+
+
+@table(
+    "changes, names",
+    {
+        "confirmed": (confirmed("w1"), "w1"),
+        "confirmed twice": ([new_key("w1"), acknowledged(f"{value('w1')},{value('w1')}@again")], "w1"),
+        "not confirmed": (new_key("w1"), ""),
+        "without a key": ([new_key("w1"), acknowledged("w1=id-w1")], ""),
+        "for another key": ([new_key("w1"), acknowledged(value("w1", "ssh-ed25519 BBBB"))], ""),
+        "for another machine": ([confirmed("w1"), s.entry("w1", machine_id="other")], ""),
+        "for an unknown host": (acknowledged(value("w9")), ""),
+        "served before": ([confirmed("w1"), s.served(ACKNOWLEDGE_LOST_ANNOTATION, value("w1"))], ""),
+        "only unreachable": ([s.unreachable("w1"), acknowledged("w1=id-w1/")], ""),
+        "never claimed": ([confirmed("w1"), s.host("w1", entry=None)], ""),
+        "a trusted key and a blank system": ([TRUSTED, s.facts("w1", owner=None), acknowledged(value("w1"))], "w1"),
+        "a trusted key and an installation": ([TRUSTED, acknowledged(value("w1"))], ""),
+        "out of the spec": ([confirmed("w1"), s.removed("w1")], ""),
+        "in a deletion": ([confirmed("w1"), s.DELETING], ""),
+        "adopted": ([confirmed("w1"), s.ADOPTED], ""),
+        "no API": ([confirmed("w1"), s.NO_API], ""),
+        "no cluster yet": ([confirmed("w1"), s.NO_API, s.NOT_CREATED], "w1"),
+    },
+)
+def test_a_confirmation_counts_only_for_that_machine_and_that_key(changes, names):
+    assert s.names_of(rules.confirmed_hosts(s.cluster(changes))) == names
+
+
+@table(
+    "name, changes, remedies",
+    {
+        "an operator": ("w1", new_key("w1"), [Says("compare; if it was reinstalled", "local volumes", f"lost={value('w1')} ")]),
+        "the command line": ("w1", [new_key("w1"), s.COMMAND_LINE], [Says(f"retry c --acknowledge-lost {value('w1')}")]),
+        "beside another confirmation": ("w1", [new_key("w1"), confirmed("w2")], [Says(f"{value('w1')},{value('w2')}")]),
+        "the key of a jump host": ("w1", s.unreachable("w1"), ["compare"]),
+        "the only member": ("m1", [s.sized(1, 1), new_key("m1")], [Says("--rebuild")]),
+        "no API": ("m1", [new_key("m1"), s.NO_API], [Says("once an API server answers")]),
+        "adopted": ("w1", [new_key("w1"), s.ADOPTED], [Says("kubectl patch")]),
+        "confirmed": ("w1", [confirmed("w1"), s.host("w1", unreachable_for=180)], []),
+        "its Node may lag": ("w1", [confirmed("w1"), s.node("w1", stale=False)], []),
+        "its kubelet goes on": ("w1", [confirmed("w1"), s.node("w1", stale=False), s.host("w1", unreachable_for=180)], [Says("compare")]),
+        "its removal has begun": ("w1", BEGUN, []),
+        "it leaves unacknowledged": ("w1", [new_key("w1"), s.removed("w1")], ["compare"]),
+    },
+)
+def test_the_remedy_is_one_that_would_work(name, changes, remedies):
+    assert [each.remedy for each in rules.with_ways_back(s.cluster(changes), [replace(MISMATCH, host=name)])] == remedies
+
+
+@table(
+    "changes, expected",
+    {
+        "silent": (confirmed("m3"), "begin"),
+        "without a Node": ([confirmed("m3"), s.no_node("m3")], "begin"),
+        "its kubelet reports": ([confirmed("m3"), s.node("m3", stale=False)], Says("the kubelet of the former m3")),
+        "etcd cannot spare it": ([confirmed("m3"), s.no_quorum("m2"), s.serving("m1")], Reason.QUORUM_AT_RISK),
+        "a later command without the annotation": (BEGUN, "free"),
+    },
+)
+def test_the_guards_of_a_loss_hold(changes, expected):
+    plan = RemoveHosts().plan(s.cluster(changes))
+    assert [each.waiting_for or each.type.name for each in plan.actions] + [each.reason for each in plan.problems] == [expected]
+
+
+@table(
+    "changes, key",
+    {
+        "confirmed": (BEGUN, KEY),
+        "dropped from the spec since": ([BEGUN, s.removed("w1")], None),
+        "only lost": ([s.unreachable("w1"), s.host("w1", host_key="own"), s.entry("w1", replaced_keys=("former",))], None),
+        "the former machine is back": ([s.host("w1", host_key="own"), s.entry("w1", next_host_key=KEY, replaced_keys=("former",))], "own"),
+        "never reinstalled": (s.host("w1", host_key="own"), None),
+    },
+)
+def test_the_release_decides_which_key_is_trusted_next(changes, key):
+    view = s.cluster(changes)
+    first = host_removal.with_host_removed(view, view.state, "w1").first_keys.get("w1")
+    assert (first and first.key) == key
+
+
+def test_a_confirmation_of_another_key_is_reported():
+    view = s.cluster(new_key("w1"), acknowledged(value("w1", "ssh-ed25519 BBBB")))
+    assert host_removal.ineffective_acknowledgements(view) == {"w1": Says("w1 does not show the host key")}
