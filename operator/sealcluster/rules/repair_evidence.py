@@ -137,4 +137,5 @@ def reaches_a_registry(view: ClusterView, host: HostView) -> bool:
     answers = host.facts.answers if host.facts else frozenset()
     unit, port = pull_service(view.spec, view.state)
     reached = (each.facts for each in (*view.registry_hosts, *view.registry_copies) if (each.node_ip, port) in answers)
-    return any(facts is not None and facts.units.get(unit) == "active" and not facts.registry_empty for facts in reached)
+    answering = (facts for facts in reached if facts is not None and unit not in (*facts.silent_units, *facts.pending_tests))
+    return any(facts.units.get(unit) == "active" and not facts.registry_empty for facts in answering)

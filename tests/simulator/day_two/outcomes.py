@@ -13,6 +13,7 @@ from sealcluster.api import (
     SNAPSHOT_ANNOTATION,
     RequestState,
 )
+from sealcluster.core.requests import UNLESS_RUNNING
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
 from sealcluster.rules.etcd.restore import RESTORE_JOB
 from sealcluster.rules.etcd.snapshots import REQUESTED_JOB
@@ -85,6 +86,8 @@ class Outcomes:
 
     def expect(self, annotation: str, value: str) -> None:
         """Remember the state before a request."""
+        if value.endswith(UNLESS_RUNNING):  # `rotate-authorities --retire` only goes on with the rotation that is expected already
+            return
         if annotation in _EXPECTATIONS and (annotation, value) not in self._made:
             self._made.add((annotation, value))
             self._open[annotation] = _Request(value, _EXPECTATIONS[annotation](self._sim))

@@ -186,6 +186,8 @@ def test_an_adopted_host_is_rebuilt_only_on_request(situation, rebuilds, expecte
         "it is unreachable": (unreachable("w1"), False),
         "the registry's host is unreachable": ([entry("m1", registry=True), unreachable("m1")], False),
         "something else listens there": (facts("m1", units={"registry": "failed"}), False),
+        "the registry hangs": (facts("m1", silent_units=("registry",)), False),
+        "the registry has not answered yet": (facts("m1", pending_tests=("registry",)), False),
         "the registry is empty": (facts("m1", registry_empty=True), False),
         "pulls use another port": (state(registry_tls="On"), False),
     },

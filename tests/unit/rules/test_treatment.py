@@ -41,7 +41,7 @@ AUTOMATIC = s.spec(hostRepair={"rebuild": True})
 REGISTRY = sick("w1", Part.REGISTRY, "registry")
 HANGS = s.facts("w1", silent_units=("kubelet",))
 NOT_READY = s.node("w1", ready=False)
-REACHES_REGISTRY = s.facts("w1", answers=frozenset({("10.0.0.1", 5000)}))
+REACHES_REGISTRY = [s.facts("w1", answers=frozenset({("10.0.0.1", 5000)})), s.facts("m1", units={"registry": "active"})]
 
 
 @table(
