@@ -56,7 +56,8 @@ class PowerChecks:
 
     def _freeing(self, name: str) -> None:
         outage = self._sim.management.history[-1].outages.get(name)
-        if outage is not None and outage.cause != Cause.IS_OFF and self._sim.bmcs.has_power(name):
+        may_run_pods = self._sim.bmcs.has_power(name) and "containerd" in self._sim.model.machine(name).units.table  # or it was reinstalled
+        if outage is not None and outage.cause != Cause.IS_OFF and may_run_pods:
             self._sim.model.violate(f"the pods of {name} are freed although it has power")
 
     def records_replaced(self) -> None:

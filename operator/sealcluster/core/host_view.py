@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity, host_activities
 from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.data_markers import missing_data
@@ -113,6 +114,12 @@ class HostView:
     def silent(self) -> bool:
         """True if nothing has answered at its SSH port. A refused login or connection is an answer."""
         return self.silent_for is not None
+
+    @property
+    def refuses_us(self) -> bool:
+        """True if its SSH server answers, but shows another key or rejects the login."""
+        rejects_login = self.error is not None and self.error.reason in (Reason.AUTHENTICATION_FAILED, Reason.SUDO_FAILED)
+        return rejects_login or self.refused_key is not None
 
     @cached_property
     def roles(self) -> tuple[str, ...]:

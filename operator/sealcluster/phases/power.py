@@ -91,7 +91,7 @@ class PowerControl(Phase):
             urgent = step.kind is SWITCH_OFF and is_still_urgent(view, host, outage)
             yield self._action(step.kind, host, step.why or messages.describe(host.name, outage), step.wait, urgent=urgent)
         was_ordered_on = self.key(host.name, SWITCH_ON) in view.failures or (outage.step == Step.BOOT and step is None)
-        if was_ordered_on and repair.is_overdue(view, outage):
+        if was_ordered_on and repair.is_overdue(view, outage) and not host.refuses_us:  # another cycle would not help with that
             yield messages.not_back(view, host, repair.BOOT_DEADLINE / 60)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:

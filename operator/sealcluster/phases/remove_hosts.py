@@ -146,6 +146,8 @@ class RemoveHosts(Phase):
         """Return the action's permit. A host leaves for another join only while the inputs of that join can be read."""
         if action.type is REJOIN and view.hosts[action.host].is_control_plane:
             return _REJOINING.needing(Input.API_SERVER_FILES)
+        if action.type is BEGIN and new_host_key(view.hosts[action.host]):  # it may have been powered off for its reinstallation
+            return _REMOVING.also_during(Activity.MAINTENANCE)
         return super().permit_of(view, action)
 
     def _plan_removals(self, view: ClusterView) -> tuple[list[Action], list[Problem]]:

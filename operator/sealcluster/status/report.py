@@ -14,6 +14,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.reasons.catalog import CATALOGUE, Nature
 from sealcluster.api.remedies import written_for
 from sealcluster.api.status import AddOnState, AddOnStatus, ConditionStatus
+from sealcluster.core.activities import Activity
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.host_view import HostView
 from sealcluster.core.masking import SecretMask
@@ -239,7 +240,7 @@ def superseded(report: Report, message: str) -> Report:
 
 def all_problems(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[Problem, ...]:
     """Every problem once: unreachable hosts, problems that phases found, and failed actions."""
-    unreachable = (h for h in view.hosts.values() if h.error is not None and (view.deleting or not (h.set_aside or h.booting)))
+    unreachable = (h for h in view.hosts.values() if h.error is not None and (view.deleting or not _may_be_away(h)))
     found = [explained_error(view, host) for host in unreachable]
     found += [view.hold.problem] if view.hold is not None and view.hold.problem is not None else []
     found += data_loss_problems(view)
@@ -247,6 +248,12 @@ def all_problems(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[Pro
     found += [p for plan in plans.values() for p in plan.problems]
     found += [f.problem for f in view.failures.values()]
     return tuple(dict.fromkeys(_with_remedy(view, p) for p in with_ways_back(view, found)))
+
+
+def _may_be_away(host: HostView) -> bool:
+    """Return True if the host need not answer. One that was powered off cannot return while it refuses us, so that is reported."""
+    is_kept_out = host.refuses_us and Activity.OUTAGE in host.activities
+    return host.booting or (host.set_aside and not is_kept_out)
 
 
 def _with_remedy(view: ClusterView, problem: Problem) -> Problem:

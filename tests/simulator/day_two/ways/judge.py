@@ -10,11 +10,11 @@ import re
 from collections.abc import Iterator
 from functools import partial
 
-from sealcluster.api import RESTORE_ANNOTATION
+from sealcluster.api import RESTORE_ANNOTATION, Reason
 from sealcluster.core.plan import Problem
 from sealcluster.rules.etcd.data_identity import recorded_data
 from sealcluster.status.report import Report
-from simulator import invariants
+from simulator import add_ons, invariants
 from simulator.day_two.administrator import Administrator
 from simulator.day_two.ending import settle
 from simulator.day_two.lasting import mentions
@@ -26,7 +26,7 @@ from simulator.forks import result_in_copy
 MOST_REMEDIES = 3
 EFFECT_WITHIN = 600.0
 """Virtual seconds after a command within which the status must say something else."""
-_NAMES_LOST_WRITES = re.compile(r"(writ|everything)[^;]*\blost|lacks? [^;:]*writ|discard")
+_NAMES_LOST_WRITES = re.compile(r"\b(writ|everything)[^;]*\blost|lacks? [^;:]*\bwrit|discard")
 
 
 class WaysOut:
@@ -81,6 +81,8 @@ def _meet_condition(admin: Administrator, problem: Problem, way: Way) -> None:
         admin.destroy(name)
     if "remove them from spec.hosts and" in way.words:
         admin.spec["hosts"] = [host for host in admin.hosts if host["name"] not in lost]
+    if problem.reason is Reason.ADD_ON_NEEDS_CONSENT:
+        add_ons.give_up(admin.sim, problem.message)  # the model objects to any other loss
     if "it is off" in way.words and admin.model.machine(problem.host).powered:
         admin.model.power_off(admin.model.machine(problem.host))
         stays_down(admin, admin.model.machine(problem.host))
@@ -95,8 +97,7 @@ async def _take(admin: Administrator, problem: Problem, way: Way) -> tuple[list[
     try:
         _meet_condition(admin, problem, way)
         await type_steps(admin, way.steps)
-        has_effect = await admin.wait(EFFECT_WITHIN, until=lambda report: report.problems != (problem,) or bool(report.running))
-        assert has_effect or admin.manager.report() is None, "that changes nothing"
+        await _await_effect(admin, problem)
         await settle(admin)
         further = {each.remedy for each in admin.followed if (each.host or each.reason) == (problem.host or problem.reason)}
         assert len(further) < MOST_REMEDIES, f"that needs {len(further)} more remedies: {sorted(further)}"
@@ -107,6 +108,17 @@ async def _take(admin: Administrator, problem: Problem, way: Way) -> tuple[list[
         failures.append(str(error))
     failures += [text for text in invariants.model_violations(admin.model) if text not in earlier]
     return failures, ledger.trace[began:]
+
+
+async def _await_effect(admin: Administrator, problem: Problem) -> None:
+    """Wait for Ready or for another stop. Raises AssertionError if the same problem remains, and no other one explains that."""
+
+    def has_moved_on(report: Report) -> bool:
+        return report.ready or (_has_stopped(report) and report.problems not in ((), (problem,)))
+
+    await admin.wait(EFFECT_WITHIN, until=has_moved_on)
+    report = admin.manager.report()
+    assert report is None or report.problems != (problem,), "that changes nothing"
 
 
 class _Belongings:

@@ -62,7 +62,7 @@ class _Environment:
         thread.start()
         while (call := self._calls.get()) is not None:
             work, answer = call
-            (outcome,) = await asyncio.gather(work, return_exceptions=True)
+            outcome: object = (await asyncio.gather(work, return_exceptions=True))[0]
             self._now = self._sim.model.now()
             if isinstance(outcome, BaseException):
                 answer.set_exception(outcome)
