@@ -91,7 +91,9 @@ def way_without_data(view: ClusterView, host: HostView) -> str:
     assert host.facts is not None
     if not lacks_journal(host):
         content = dict.fromkeys(_CONTENT.get(host.facts.data.missing.get(each, ""), f"what was in {each}") for each in host.missing_data)
-        return f"to go on with what is there now, which gives up {' and '.join(content)}: {_command(view, host)}"
+        cannot_rejoin = _CONTENT["kubelet"] in content and _is_only_member(view, host)
+        warning = ", so that the cluster then needs a backup" if cannot_rejoin else ""
+        return f"to go on with what is there now, which gives up {' and '.join(content)}{warning}: {_command(view, host)}"
     reinstall = "if that disk is lost, reinstall the host, which gives up all data on it"
     return f"{reinstall}, also the only member of etcd: the cluster then needs a backup" if _is_only_member(view, host) else reinstall
 

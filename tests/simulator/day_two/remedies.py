@@ -185,6 +185,8 @@ def _edit(admin: Administrator, problem: Problem, remedy: str) -> bool:
     elif remedy.startswith(f"copy {ENCRYPTION_FILE}"):
         keys = max(machine.files.text(ENCRYPTION_FILE) for machine in admin.control_plane())
         admin.model.machine(problem.host).files.force(ENCRYPTION_FILE, keys.encode())
+    elif node := re.search(r"kubectl delete node (\S+)", remedy):
+        admin.kube.nodes.pop(node[1], None)
     elif problem.reason is Reason.CUSTOM_CA_REFUSED:
         admin.supply_ca()
         admin.apply()

@@ -22,6 +22,8 @@ from simulator.day_two.operations.faults import stays_down
 from simulator.day_two.ways.offers import Way, ways_in
 from simulator.day_two.ways.terminal import type_steps
 from simulator.forks import result_in_copy
+from simulator.model import data_disks, data_markers
+from simulator.model.machine import Machine
 
 MOST_REMEDIES = 3
 EFFECT_WITHIN = 600.0
@@ -66,6 +68,8 @@ def _hosts_given_up(way: Way) -> list[str]:
 
 def _can_apply(admin: Administrator, problem: Problem, way: Way) -> bool:
     """Return True if the way's condition holds, or can be made to hold without a loss of the whole control plane."""
+    if "only if you have" in way.words:  # only the scenario knows whether a person has done that
+        return False
     if "was reinstalled" in way.words:
         return problem.host in admin.wiped and not way.needs_files
     members = {member.name for member in admin.kube.etcd.voters()} & {machine.name for machine in admin.control_plane()}
@@ -83,6 +87,9 @@ def _meet_condition(admin: Administrator, problem: Problem, way: Way) -> None:
         admin.spec["hosts"] = [host for host in admin.hosts if host["name"] not in lost]
     if problem.reason is Reason.ADD_ON_NEEDS_CONSENT:
         add_ons.give_up(admin.sim, problem.message)  # the model objects to any other loss
+    if "disk/" in way.steps[-1]:
+        for disk in filter(None, admin.model.machine(problem.host).mounts.values()):
+            disk.is_dead = True
     if "it is off" in way.words and admin.model.machine(problem.host).powered:
         admin.model.power_off(admin.model.machine(problem.host))
         stays_down(admin, admin.model.machine(problem.host))
@@ -102,6 +109,8 @@ async def _take(admin: Administrator, problem: Problem, way: Way) -> tuple[list[
         further = {each.remedy for each in admin.followed if (each.host or each.reason) == (problem.host or problem.reason)}
         assert len(further) < MOST_REMEDIES, f"that needs {len(further)} more remedies: {sorted(further)}"
         if not admin.manager.deleting:
+            if "disk/" in way.steps[-1]:
+                await _await_markers(admin, admin.model.machine(problem.host))
             texts = [problem.message, str(way), *(f"{each.message}; {each.remedy}" for each in admin.followed)]
             failures += [*belongings.unnamed_losses("; ".join(texts)), *_guards_off(admin)]
     except AssertionError as error:
@@ -119,6 +128,16 @@ async def _await_effect(admin: Administrator, problem: Problem) -> None:
     await admin.wait(EFFECT_WITHIN, until=has_moved_on)
     report = admin.manager.report()
     assert report is None or report.problems != (problem,), "that changes nothing"
+
+
+async def _await_markers(admin: Administrator, machine: Machine) -> None:
+    """Raise AssertionError unless a host that has given up data is soon guarded again."""
+
+    def is_guarded(_report: Report | None = None) -> bool:
+        return {data_disks.KUBELET, data_disks.RUNTIME} <= set(machine.files.text(data_markers.RECORD).splitlines())
+
+    if admin.is_in_service(machine.name) and not is_guarded():
+        assert await admin.wait(EFFECT_WITHIN, until=is_guarded), f"afterwards nothing guards the data of {machine.name}"
 
 
 class _Belongings:

@@ -25,7 +25,7 @@ class Way:
     @property
     def needs_files(self) -> bool:
         """True if a person has to fill in files, such as a backup and its key. The model's backups are no files."""
-        return any(_PLACEHOLDER.search(step) for step in self.steps)
+        return "needs a backup" in self.words or any(_PLACEHOLDER.search(step) for step in self.steps)
 
 
 def ways_in(remedy: str) -> Iterator[Way]:
