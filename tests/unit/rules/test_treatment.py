@@ -40,6 +40,7 @@ ASKED = [s.treatment("w1", asked=True), had(rules.REQUEST, 200)]
 AUTOMATIC = s.spec(hostRepair={"rebuild": True})
 REGISTRY = sick("w1", Part.REGISTRY, "registry")
 HANGS = s.facts("w1", silent_units=("kubelet",))
+CORDONED = [s.treatment("w1", cordoned=True), s.node("w1", unschedulable=True, cordoned=True)]
 NOT_READY = s.node("w1", ready=False)
 REACHES_REGISTRY = [s.facts("w1", answers=frozenset({("10.0.0.1", 5000)})), s.facts("m1", units={"registry": "active"})]
 
@@ -77,8 +78,9 @@ def test_a_restart_comes_first(changes, expected):
     "changes, expected",
     {
         "a Ready Node": ([], "drain"),
-        "drained": (had("drain", 10), "reboot"),
-        "drained long ago": (had("drain", 600), "drain"),
+        "drained": ([had("drain", 10), CORDONED], "reboot"),
+        "uncordoned since": ([had("drain", 10), s.treatment("w1", cordoned=True)], "drain"),
+        "drained long ago": ([had("drain", 600), CORDONED], "drain"),
         "not Ready": (NOT_READY, "reboot"),
         "not confirmed": (s.host("w1", steady_for=59.0), Says("more tests")),
         "the request has ended": (had(rules.REQUEST, s.HOUR), Says("rebuild is not set")),
