@@ -53,7 +53,7 @@ def _exchangeable(admin: Administrator) -> list[Entry]:
     """Return up to two workers, or else one of three control-plane hosts. Nothing joins a cluster before its conversion."""
     if admin.has_foreign_hosts():
         return []
-    hosts = [host for host in admin.dispensable_hosts() if host["name"] not in admin.lost and not host.get("maintenance")]
+    hosts = [host for host in admin.dispensable_hosts() if host["name"] not in admin.lost | admin.wiped and not host.get("maintenance")]
     workers = [host for host in hosts if "control-plane" not in host["roles"]]
     return workers[:2] or hosts[2:3]
 

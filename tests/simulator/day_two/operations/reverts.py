@@ -49,7 +49,8 @@ async def _grow_old(admin: Administrator) -> None:
 
 async def _comes_to_rest(admin: Administrator, seconds: float) -> bool:
     """Wait for Ready, and tell whether all machines run then."""
-    return await admin.until_ready(seconds) and all(admin.model.machine(host["name"]).powered for host in admin.hosts)
+    is_ready = await admin.until_ready(seconds) and not admin.wiped  # a reinstallation may not be noticed yet
+    return is_ready and all(admin.model.machine(host["name"]).powered for host in admin.hosts)
 
 
 async def _look_at(admin: Administrator, machines: Sequence[Machine]) -> None:
