@@ -310,7 +310,9 @@ def lost_host_problem(view: ClusterView, host: HostView, phase: str) -> Problem:
         machine_id = host.facts.machine_id if host.facts is not None else "?"
         why = f"another machine (machine-id {machine_id}) answers there"
         needs_person = True
-    remedy = f"bring it back to have it cleaned or, if it is lost for good: {loss_command(view, acknowledgement(view, host))}"
+    would_be_awaited_again = host.spec is not None and not view.deleting
+    edit = ", remove it from spec.hosts and acknowledge that" if would_be_awaited_again else ""
+    remedy = f"bring it back to have it cleaned or, if it is lost for good{edit}: {loss_command(view, acknowledgement(view, host))}"
     if host.spec is None:
         if_moved = "if it has another address now, put it into spec.hosts with that address until it answers"
         remedy = f"{if_moved}; else {remedy}"

@@ -118,3 +118,16 @@ def test_the_release_decides_which_key_is_trusted_next(changes, key):
 def test_a_confirmation_of_another_key_is_reported():
     view = s.cluster(new_key("w1"), acknowledged(value("w1", "ssh-ed25519 BBBB")))
     assert host_removal.ineffective_acknowledgements(view) == {"w1": Says("w1 does not show the host key")}
+
+
+@table(
+    "changes, asks_for_edit",
+    {
+        "it was to join again": ([], True),
+        "it has left the spec": (s.removed("w1"), False),
+        "the cluster is being deleted": (s.DELETING, False),
+    },
+)
+def test_a_lost_host_that_would_be_awaited_again_must_leave_the_spec(changes, asks_for_edit):
+    problem = host_removal.lost_host_problem(*s.on("w1", s.unreachable("w1"), changes), "remove-hosts")
+    assert ("remove it from spec.hosts" in problem.remedy) is asks_for_edit

@@ -83,7 +83,7 @@ def _meet_condition(admin: Administrator, problem: Problem, way: Way) -> None:
     lost = _hosts_given_up(way)
     for name in set(lost) - admin.wiped:
         admin.destroy(name)
-    if "remove them from spec.hosts and" in way.words:
+    if "from spec.hosts and" in way.words:
         admin.spec["hosts"] = [host for host in admin.hosts if host["name"] not in lost]
     if problem.reason is Reason.ADD_ON_NEEDS_CONSENT:
         add_ons.give_up(admin.sim, problem.message)  # the model objects to any other loss
