@@ -23,7 +23,7 @@ from sealcluster.cli.input.request import Request, with_credentials
 from sealcluster.cli.input.ssh_keys import ConfiguredKeys, refer_to_keys
 from sealcluster.cli.input.ssh_names import Target, targets
 from sealcluster.cli.inspect import observe
-from sealcluster.cli.options import ClusterOptions, LoginOptions, RegistryOptions, WaitOptions
+from sealcluster.cli.options import ClusterOptions, LoginOptions, RegistryOptions, WaitOptions, warn_of_other_name
 from sealcluster.cli.reconcile import converge_annotated, with_generation
 from sealcluster.cli.state import cluster_lock, handover
 from sealcluster.cli.state.records import Records
@@ -78,9 +78,10 @@ def recover_from_host(
     registries: RegistryOptions,
     wait: WaitOptions,
     *,
+    named: str | None,
     yes: bool,
 ) -> None:
-    """Writes the records, then resumes as `retry` does. `options.masters`: the host to read."""
+    """Writes the records, then resumes as `retry` does. `options.masters`: the host to read. `named`: the value of -c, if any."""
     source = _source(context, options, file, login, registries)
     with context.spinner(f"reading the records on {source.host.address}"):
         found = context.environment.run(_read(context, source))
@@ -91,6 +92,7 @@ def recover_from_host(
     print_message(f"found {records.name}: cluster ID {found.state.cluster_id}, Kubernetes {found.state.version}, hosts {hosts}{more}")
     if found.copied and file is not None:
         print_message(f"the spec is the one that the host keeps; to change it afterwards: sealcluster apply -f {file}")
+    warn_of_other_name(named, records.name)
     confirm("recover", records.name, EFFECT, yes=yes)
     with cluster_lock.hold(records.directory, "recover"):
         _refuse_existing(context, records, found)  # another command may have used them while this one asked the user

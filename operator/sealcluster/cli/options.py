@@ -268,6 +268,12 @@ def warn_of_options(why: str, options: Mapping[str, object], remedy: str = "leav
         print_message(f"warning: {name} has no effect here, because {why}", remedy)
 
 
+def warn_of_other_name(named: str | None, found: str) -> None:
+    """Warns if `recover` has found another cluster than the user has named. It may be that of a refused `run`, so it is no error."""
+    if named not in (None, found):
+        print_message(f"warning: you have named the cluster {named}, but these are the records of {found}, which keeps its name")
+
+
 ClusterArgument = Annotated[
     str | None,
     typer.Argument(metavar="CLUSTER", help="Name of the cluster. Optional if there is only one.", autocompletion=complete_cluster),

@@ -44,6 +44,13 @@ def recover(cli, backup, *more):
 def test_after_the_state_directory_is_lost_the_cluster_is_managed_as_it_is(cli, backup):
     shutil.rmtree(cli.state)
     started = dict(cli.environment.model.ledger.starts)
+    for source in (
+        (str(backup), "--identity", str(backup.with_suffix(".key"))),
+        ("--from-host=10.0.0.11", f"--password-file={cli.password}"),
+    ):
+        for name, warns in (((), False), (("--name", "default"), False), (("-c", "other"), True)):
+            shown = cli("recover", *source, *name).err
+            assert ("but these are the records of default" in shown, "pass --yes" in shown) == (warns, True), shown
     asked = recover(cli, backup)
     assert (asked.code, "changes of its spec and hosts since 2027-01-15T08:00:00Z are missing" in asked.err) == (2, True)
     assert not (cli.state / "default").exists()

@@ -12,7 +12,7 @@ from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.confirmation import confirm
 from sealcluster.cli.input.manifests import usable
-from sealcluster.cli.options import ClusterOptions, LoginOptions, ManagementOptions, RegistryOptions, WaitOptions
+from sealcluster.cli.options import ClusterOptions, LoginOptions, ManagementOptions, RegistryOptions, WaitOptions, warn_of_other_name
 from sealcluster.core.errors import invalid_spec
 from sealcluster.engine.lost_records import refusal
 from sealcluster.status.conditions import moment, timestamp
@@ -56,8 +56,8 @@ def recover(
         Path | None, typer.Option("-f", "--file", metavar="FILE", help="With --from-host: the manifest, if the host keeps no copy of it.")
     ] = None,
     name: Annotated[
-        str, typer.Option("-c", "--name", "--cluster", metavar="NAME", help="With --from-host: the name given to `run`.")
-    ] = "default",
+        str | None, typer.Option("-c", "--name", "--cluster", metavar="NAME", help="The name given to `run`. It renames nothing.")
+    ] = None,
     user: Annotated[str | None, typer.Option("-u", "--user", metavar="USER", help="With --from-host: SSH user (default: root).")] = None,
     bastion: Annotated[
         str | None, typer.Option(metavar="[USER@]HOST[:PORT]", help="With --from-host: SSH jump host, or a chain with commas.")
@@ -76,15 +76,15 @@ def recover(
         from sealcluster.cli.host_recovery import recover_from_host  # noqa: PLC0415 - it loads the recipes, which a backup does without
 
         _refuse_beside_host(of_backup=bool(backup or identity or signed_by or rebuild), management=management)
-        options = ClusterOptions([], [from_host], name=name, user=user, bastion=bastion)
-        recover_from_host(context, options, file, login, registries, wait, yes=yes)
+        options = ClusterOptions([], [from_host], name=name or ClusterOptions.name, user=user, bastion=bastion)
+        recover_from_host(context, options, file, login, registries, wait, named=name, yes=yes)
         return
     if backup is None or identity is None:
         remedy = "pass BACKUP and --identity FILE or, without a backup, --from-host ADDRESS"
         raise refusal(why="--identity is missing" if backup else "no source is named", remedy=remedy)
     if (login, registries, wait) != (LoginOptions(), RegistryOptions(), WaitOptions()) or file or user or bastion:
         raise refusal(why="options for hosts and registries need --from-host", remedy="pass them to `sealcluster retry` afterwards")
-    _from_backup(context, management, backup, identity, signed_by, rebuild=rebuild, yes=yes)
+    _from_backup(context, management, backup, identity, signed_by, named=name, rebuild=rebuild, yes=yes)
 
 
 def _refuse_beside_host(*, of_backup: bool, management: ManagementOptions) -> None:
@@ -96,7 +96,15 @@ def _refuse_beside_host(*, of_backup: bool, management: ManagementOptions) -> No
 
 
 def _from_backup(
-    context: Context, management: ManagementOptions, backup: str, identity: Path, signed_by: Path | None, *, rebuild: bool, yes: bool
+    context: Context,
+    management: ManagementOptions,
+    backup: str,
+    identity: Path,
+    signed_by: Path | None,
+    *,
+    named: str | None,
+    rebuild: bool,
+    yes: bool,
 ) -> None:
     from sealcluster.backup.archive import open_backup, read_identities  # noqa: PLC0415 - only this command needs age
     from sealcluster.backup.signatures import read_public_keys, require_signature  # noqa: PLC0415 - as above
@@ -138,6 +146,7 @@ def _from_backup(
                 f"changes of its spec and hosts since {taken} are missing in the records; "
                 "if there are any, nothing changes on the hosts until you run `sealcluster take-over`"
             )
+        warn_of_other_name(named, cluster.name)
         confirm("recover", manifest.cluster, effect, yes=yes)
         if management.given:
             recovery.to_management_cluster(context, management, cluster, found.records)
