@@ -49,7 +49,7 @@ from sealcluster.status.conditions import moment, phase_word, set_conditions, sh
 from sealcluster.status.newer_recipes import newer_recipes
 from sealcluster.status.report import Report
 from sealcluster.status.requests import requests
-from sealcluster.status.runtime import runtime_status
+from sealcluster.status.runtime import last_known_runtime, runtime_status
 from sealcluster.status.timeline import advance
 from sealcluster.status.warnings import status_warnings
 
@@ -80,7 +80,7 @@ def make_status(
         initialized=view.initialized,
         version=_cut(view.running_version, MAX_VERSION),
         end_of_life=_day(end_of_life(view.running_version)),
-        runtime=runtime_status(view) if view.images else before.runtime,
+        runtime=runtime_status(view) if view.images else last_known_runtime(view, before.runtime),
         endpoint=report.endpoint,
         nodes=_counts(report),
         hosts=_hosts(report),

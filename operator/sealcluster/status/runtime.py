@@ -1,11 +1,13 @@
 """Tells which containerd and runc the cluster's image has, and how many hosts run them. Pure."""
 
 import posixpath
+from collections.abc import Iterator
 
-from sealcluster.api.runtime_versions import RUNTIMES
+from sealcluster.api.runtime_versions import RUNTIMES, runtime_patches
 from sealcluster.api.status import MAX_VERSION, RuntimeStatus
-from sealcluster.core.builtin import inputs_of
+from sealcluster.core.builtin import inputs_of, patches_of, recipe_of
 from sealcluster.core.host_view import HostView
+from sealcluster.core.images import version_numbers
 from sealcluster.core.view import ClusterView
 
 
@@ -19,6 +21,26 @@ def runtime_status(view: ClusterView) -> RuntimeStatus | None:
         return None
     hosts = sum(_runs_those_of_image(view, host) for host in view.desired)
     return RuntimeStatus(containerd=versions["containerd"], runc=versions["runc"], hosts=hosts)
+
+
+def last_known_runtime(view: ClusterView, before: RuntimeStatus | None) -> RuntimeStatus | None:
+    """Return what still holds of the former status while no image is resolved, as when no host answers."""
+    if before is None:
+        return None
+    answering = sum(host.facts is not None for host in view.desired)
+    return before.model_copy(update={"hosts": min(before.hosts, answering)})
+
+
+def lost_patches(view: ClusterView) -> Iterator[str]:
+    """Yield a warning for each patch that the hosts are about to lose. An outdated manifest would otherwise undo a security fix unnoticed."""
+    wanted = view.rootfs
+    records = view.state.ran.images or view.state.images  # `plan` records nothing, so there the latter still tell what runs
+    if wanted is None or not recipe_of(wanted) or wanted.name not in records:
+        return
+    running = records[wanted.name].runtime_patches
+    for name, version in runtime_patches(wanted.ref, recipe_of(wanted), running).items():
+        if version_numbers(patches_of(wanted).get(name, "")) < version_numbers(version):
+            yield f"this update replaces {name} {version} with an older release: to keep it, set minimumVersions.{name} in spec.images"
 
 
 def _runs_those_of_image(view: ClusterView, host: HostView) -> bool:

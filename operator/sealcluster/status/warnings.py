@@ -26,6 +26,7 @@ from sealcluster.rules.rollout.flag_check import unchecked_flags
 from sealcluster.rules.rollout.removed_apis import removed_apis
 from sealcluster.rules.taints import taint_warnings
 from sealcluster.status.conditions import shorten
+from sealcluster.status.runtime import lost_patches
 from sealcluster.status.value_warnings import value_warnings
 
 
@@ -49,6 +50,7 @@ def _warnings(view: ClusterView) -> Iterator[str]:
     yield from clock_warnings(view)
     yield from age_warnings(view)
     yield from unsafe_etcd(view)
+    yield from lost_patches(view)
     yield from removed_apis(view)
     yield from unchecked_flags(view)
     yield from lost_claims(view)

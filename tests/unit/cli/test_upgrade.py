@@ -409,3 +409,18 @@ def test_an_upgrade_is_refused_if_an_older_crd_drops_its_recipe(cli, mirror):
     mirror.add_kubernetes("v1.34.3")
     done = cli("upgrade", "default", "-n", "clusters", "--yes")
     assert (done.code, "would drop spec.images[0].recipe" in done.err, store.version) == (2, True, version), done.err
+
+
+@pytest.mark.sampled
+def test_the_plan_of_an_outdated_manifest_warns_that_a_patch_of_runc_is_lost(cli):
+    create(cli)
+    outdated = (cli.state / "default/cluster.yaml").read_text()
+    patched = yaml.safe_load(outdated)
+    patched["spec"]["images"][0]["minimumVersions"] = {"runc": "1.5.4"}
+    assert cli("apply", "-f", "-", stdin=yaml.safe_dump(patched)).code == 0
+    assert "replaces runc 1.5.4 with an older release" in cli("plan", "-f", "-", stdin=outdated).out
+    cli.environment.model.network.cut.add("a")
+    assert "runc 1.5.4: 0/1" in cli("status").out
+    cli.environment.model.network.cut.clear()
+    assert "older release" in cli("apply", "-f", "-", stdin=outdated).err
+    assert "older release" not in cli("status").out

@@ -4,8 +4,9 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 from sealcluster.core.image_content import ContentFacts, DriftedFile
-from sealcluster.status.runtime import runtime_status
-from simulator.model.catalog import rootfs, with_runtimes
+from sealcluster.core.state import ImageRecord
+from sealcluster.status.runtime import last_known_runtime, lost_patches, runtime_status
+from simulator.model.catalog import built_in, rootfs, with_runtimes
 from tables import table
 
 PLAIN = rootfs("kubernetes:v1.34.4")
@@ -42,3 +43,28 @@ def view_with(*, image=LISTED, patched="etc", answers=True, joined=True, pulled=
 def test_a_host_counts_only_if_it_runs_both_versions(situation, hosts):
     found = runtime_status(view_with(**situation))
     assert (found and found.hosts) == hosts
+
+
+@table("counted, answers, hosts", {"it still answers": (True, True, 1), "it is gone": (True, False, 0), "it is back": (False, True, 0)})
+def test_without_images_a_host_counts_only_if_it_did_and_answers(counted, answers, hosts):
+    before = runtime_status(view_with(answers=counted))
+    assert last_known_runtime(view_with(answers=answers), before).hosts == hosts
+
+
+@table(
+    "running, recipe, wanted, warns",
+    {
+        "the field was removed": ({"runc": "1.5.4"}, 5, {}, True),
+        "it was lowered": ({"runc": "1.5.10"}, 5, {"runc": "1.5.9"}, True),
+        "it was raised": ({"runc": "1.5.9"}, 5, {"runc": "1.5.10"}, False),
+        "it stays": ({"runc": "1.5.4"}, 5, {"runc": "1.5.4"}, False),
+        "a newer recipe has the patch": ({"containerd": "2.3.8"}, 3, {}, False),
+        "the cluster keeps an older recipe": ({"containerd": "2.3.8"}, 2, {}, True),
+        "the new image is not built in": ({"runc": "1.5.4"}, 0, {}, False),
+        "the cluster is new": (None, 5, {}, False),
+    },
+)
+def test_a_warning_names_a_patch_that_the_hosts_would_lose(running, recipe, wanted, warns):
+    image = with_runtimes(built_in(PLAIN.info.ref, "amd64", recipe, "sha256:" + "0" * 64) if recipe else PLAIN, wanted).info
+    ran = SimpleNamespace(images={image.name: ImageRecord(image.ref, runtime_patches=running)} if running else {})
+    assert any(lost_patches(SimpleNamespace(rootfs=image, state=SimpleNamespace(ran=ran, images={})))) == warns
