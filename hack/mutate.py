@@ -20,7 +20,10 @@ NOISE = ["string", "assignment", "argument"]
 
 
 def git(*arguments: str) -> str:
-    return subprocess.run(["git", *arguments], cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True).stdout
+    result = subprocess.run(["git", *arguments], cwd=ROOT, stdout=subprocess.PIPE, text=True, check=False)
+    if result.returncode:
+        sys.exit(f"git {arguments[0]} has failed: set BASE to a commit of this repository")
+    return result.stdout
 
 
 def former_sources(base: str) -> dict[str, str]:

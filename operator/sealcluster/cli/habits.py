@@ -25,7 +25,7 @@ COMMANDS = {
     "install": "run `sealcluster run IMAGE… --masters ADDRESSES`; for an add-on, run `sealcluster run --with NAME`",
     "backup": "run `sealcluster snapshots --take`; for backups in an S3 store, set spec.etcd.backup",
     "uncordon": "take `maintenance: true` out of the host's entry with `sealcluster edit`",
-    "reboot": "set spec.rollout.reboot to IfRequired, and create /run/reboot-required on the host; it is drained first",
+    "reboot": "set spec.rollout.reboot to IfRequired, create /run/reboot-required on the host, and run `sealcluster retry`",
     "approve": "run `sealcluster status NAME`, which says what waits for an approval and how to give it",
     "remove": f"to remove hosts, {_REMOVE}; {_UNINSTALL}",
     "scale": "add or remove entries of spec.hosts with `sealcluster edit`",
@@ -33,6 +33,7 @@ COMMANDS = {
     "ssh": "run `sealcluster exec --hosts HOST -- COMMAND`",
     **dict.fromkeys(("cordon", "drain", "maintenance"), _MAINTENANCE),
     **dict.fromkeys(("cert", "certs", "certificates", "renew"), _CERTIFICATES),
+    **dict.fromkeys(("shutdown", "start", "stop"), "for a whole cluster, follow docs/shutdown.md"),
     **dict.fromkeys(("destroy", "uninstall"), _UNINSTALL),
     **dict.fromkeys(("build", "images", "load", "pull", "push", "save", "tag"), _IMAGES),
 }

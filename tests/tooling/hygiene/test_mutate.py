@@ -1,6 +1,7 @@
 """`make mutants` takes the functions that have changed, and the direct tests of their modules."""
 
 import mutate
+import pytest
 
 from tables import table
 
@@ -25,3 +26,9 @@ def test_the_tests_of_a_rule_are_the_direct_ones_that_import_it():
     found = mutate.tests_of("operator/sealcluster/rules/gate.py")
     assert "tests/unit/rules/test_gate.py" in found
     assert "tests/unit/rules/test_gates.py" not in found
+
+
+@pytest.mark.binaries
+def test_an_unknown_base_is_explained():
+    with pytest.raises(SystemExit, match="set BASE"):
+        mutate.former_sources("no-such-commit")

@@ -268,6 +268,7 @@ def test_a_value_with_commas_stays_whole_with_a_warning(cli):
         ("drain w1", "`maintenance: true`"),
         ("uninstall", "sealcluster delete NAME --reset"),
         ("reboot w1", "spec.rollout."),
+        ("shutdown", "docs/shutdown.md"),
         ("approve", "what waits for an approval"),
         ("remove w1", "take them out of spec.hosts"),
         ("certs renew", "`sealcluster retry` renews"),
