@@ -41,12 +41,13 @@ def test_a_drain_stops_also_while_hosts_do_not_answer(dead):
             sim.model.power_off(sim.machine(name))
         if off:
             await asyncio.sleep(400)
-        sim.submit(cluster("m1", "w2", *off))
+        rollout = {"maxUnavailable": len(off) + 1}  # each host that is off takes a slot
+        sim.submit(cluster("m1", "w2", *off, rollout=rollout))
         for _ in range(3000):
             await asyncio.sleep(0.1)
             if evictions(sim):
                 break
-        sim.submit(cluster("m1", "w2", *off, paused=True))
+        sim.submit(cluster("m1", "w2", *off, rollout=rollout, paused=True))
         await asyncio.sleep(1)
         before = evictions(sim)
         assert before
