@@ -51,6 +51,11 @@ def data_symptom(host: HostView) -> Symptom | None:
     return Symptom(Part.MOUNT, "", describe_missing(host), BRING_BACK) if host.missing_data else None
 
 
+def needed_mounts(observed: MountFacts) -> dict[str, str]:
+    """Return the mounts that hold data, as in `MountFacts.mounted`."""
+    return {point: source for point, source in observed.mounted.items() if _is_needed(observed, point)}
+
+
 def _is_needed(observed: MountFacts, point: str) -> bool:
     """Return True if a data directory is at or below this mount point, and no person has said to ignore it."""
     return point not in observed.ignored and any(lies_in(directory, point) for directory in observed.directories)

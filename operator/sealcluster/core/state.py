@@ -145,7 +145,7 @@ class InventoryEntry(Record):
     foreign: bool = False
     """True while the host runs what another tool has installed."""
     mounts: Mapping[str, str] = field(default_factory=dict)
-    """The mounts of its data that 0.3.0 has recorded, as in `MountFacts.mounted`. They count until the host has markers."""
+    """The mounts of its data, as in `MountFacts.mounted`. They guard an adopted host, or one of 0.3.0, until it has markers."""
     rejoining: bool = False
     """True while it leaves only to join again. A removal that a release before 0.3.0 began has neither this nor `removal_requested`."""
     preparing: bool = False

@@ -21,7 +21,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.engine.key_reader import TIMEOUT, KeyReader
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.take_over import without_superseded_work
-from sealcluster.rules import generations, running_spec, waits
+from sealcluster.rules import generations, missing_data, running_spec, waits
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -94,7 +94,7 @@ class RecordsGuard:
             return False
         if not witnesses:  # old records could count up to the hosts' generation unnoticed
             return False
-        if await self._leave_running_spec(view, work):
+        if await self._record_mounts(view) or await self._leave_running_spec(view, work):
             return True
         current = view.state.current_generation
         parts = self._parts(view)
@@ -105,6 +105,11 @@ class RecordsGuard:
         staying = (host for host in witnesses if not host.set_aside and not host.leaving)
         behind = [host.name for host in staying if host.facts is not None and host.facts.generation != current]
         return await self._announce(behind, current)
+
+    async def _record_mounts(self, view: ClusterView) -> bool:
+        """Record the mounts that hold the data of adopted hosts. This is no action, because it changes nothing but the record."""
+        changed = missing_data.mounts_to_record(view)
+        return bool(changed) and await self._update(lambda state: state.with_mounts(changed))
 
     async def _leave_running_spec(self, view: ClusterView, work: Sequence[Action]) -> bool:
         """Return from the spec that ran (`RanRecord`) to the desired one, and forget it once no host runs it."""

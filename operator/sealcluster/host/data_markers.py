@@ -38,9 +38,10 @@ def parse_data(lines: Callable[[str], list[str]]) -> DataFacts:
     record = [_Checked(*(printable(word, MAX_PATH) for word in row)) for row in rows if len(row) == len(_Checked._fields)]
     there = [each for each in record if each.state == "there"]
     in_use = {printable(line.partition(" ")[2], MAX_PATH) for line in lines("data-in-use")[:MAX_LINES]}
+    refilled = [each for each in record if each.state == "emptied" and each.directory in in_use]
     return DataFacts(
-        token=record[0].token if record else None,
-        present=frozenset(each.kind for each in there),
+        token=record[0].token.partition("@")[0] if record else None,
+        present=frozenset(each.kind for each in (*there, *refilled)),
         missing={each.directory: each.kind for each in record if each.state == "missing"},
         ignored=tuple(each.directory for each in record if each.state == "ignored"),
         is_outdated=bool(in_use.difference(each.directory for each in there) or lines("data-copied")),

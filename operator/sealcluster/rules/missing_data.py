@@ -3,7 +3,7 @@
 import posixpath
 
 from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, SealClusterSpec
-from sealcluster.core.data_markers import BRING_BACK, holds_our_directory
+from sealcluster.core.data_markers import BRING_BACK, holds_our_directory, needed_mounts
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.requests import open_acknowledgements
@@ -46,6 +46,11 @@ def _is_at_rest(view: ClusterView, host: HostView) -> bool:
 
 
 def _works(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host serves the cluster, and passes its tests."""
+    return _serves(view, host) and not host.symptoms
+
+
+def _serves(view: ClusterView, host: HostView) -> bool:
     """Return True if the host serves the cluster with the data that it has now."""
     assert host.facts is not None
     has_sound_member = host.facts.etcd is not None and host.facts.etcd.healthy
@@ -53,7 +58,20 @@ def _works(view: ClusterView, host: HostView) -> bool:
         return False
     node = view.node(host)
     is_ready_in_this_boot = node is not None and node.ready and node.boot_id in ("", host.facts.boot_id)
-    return view.owns(host) and view.joined(host) and is_ready_in_this_boot and not host.symptoms
+    return view.owns(host) and view.joined(host) and is_ready_in_this_boot
+
+
+def mounts_to_record(view: ClusterView) -> dict[str, dict[str, str]]:
+    """Return the changed mounts of adopted hosts, which get no markers. A disk counts only once its host serves with it."""
+    changed = {}
+    for host in view.hosts.values():
+        if not host.foreign or host.entry is None or host.facts is None:
+            continue
+        mounts = needed_mounts(host.facts.mounts)
+        is_intact = host.facts.machine_id == host.entry.machine_id and not host.missing_data
+        if mounts != host.entry.mounts and is_intact and _serves(view, host):
+            changed[host.name] = mounts
+    return changed
 
 
 def awaits_former_mount(host: HostView) -> bool:

@@ -120,6 +120,19 @@ async def test_a_disk_inside_another_data_directory_is_guarded_too(m1, in_use, m
     assert (await observed(m1)).missing_data == (registry_tree("demo"),)
 
 
+async def test_an_emptied_disk_of_the_kubelet_is_not_missed_and_counts_once_it_has_its_files(m1, mount):
+    mount(m1.file("/var/lib/kubelet"), *DISK)
+    write(m1, "/var/lib/kubelet/config.yaml", "")
+    await done(m1, marking(m1))
+    unmount(m1, "/var/lib/kubelet")
+    mount(m1.file("/var/lib/kubelet"), *DISK)
+    data = (await observed(m1)).facts.data
+    assert not data.missing and "kubelet" not in data.present
+    write(m1, "/var/lib/kubelet/config.yaml", "")
+    data = (await observed(m1)).facts.data
+    assert data.is_outdated and "kubelet" in data.present
+
+
 def script(m1, text):
     return RunHostScript(text, {"TOP": str(m1.box.root)}, m1.file("/etc/machine-id").read_text().strip(), ROOT)
 

@@ -53,11 +53,41 @@ def test_only_its_unit_waits_while_a_disk_is_wrong_or_missing_and_not_ignored(ru
     other = "containerd" if unit == "kubelet" else "kubelet"
     assert run(f"""
         disk '{point}'; (cd '{point}'; {setup}); mark
-        disk '{point}'; start {unit}; start {other}
+        mkdir /run/wrong; mount --bind /run/wrong '{point}'; start {unit}; start {other}
         umount '{point}'; start {unit}
         umount '{point}'; start {unit}
         printf '{point}' >/etc/kubernetes/ignored-mounts; start {unit}
     """) == ["waits", "starts", "starts", "waits", "starts"]
+
+
+RUNTIME_DATA = "mkdir -p /var/lib/containerd/io.containerd.metadata.v1.bolt"
+BIND = "mkdir -p '/mnt/d/a b' /var/lib/containerd; mount --bind '/mnt/d/a b' /var/lib/containerd"
+BOUND_TO_ITSELF = "touch /var/lib/kubelet/config.yaml; mount --bind /var/lib/kubelet /var/lib/kubelet"
+ETCD_DATA = "etcd_has --data-dir=/mnt/d; mkdir /mnt/d/member"
+STARTS, WAITS = ["starts", "emptied"], ["waits", "missing"]
+
+
+@pytest.mark.parametrize(
+    ("unit", "point", "at_boot", "fill", "when_empty"),
+    [
+        ("containerd", "/var/lib/containerd", "true", RUNTIME_DATA, STARTS),
+        ("containerd", "/mnt/d", BIND, RUNTIME_DATA, STARTS),
+        ("containerd", "/mnt/d", "true", f"mkdir /mnt/d/c; ln -s /mnt/d/c /var/lib/containerd; {RUNTIME_DATA}", STARTS),
+        ("kubelet", "/var/lib/kubelet", "true", BOUND_TO_ITSELF, STARTS),
+        ("containerd", "/mnt/d", "rm -rf /var/lib/containerd", RUNTIME_DATA, WAITS),
+        ("kubelet", "/mnt/d", "true", ETCD_DATA, WAITS),
+        ("kubelet", "/opt/local-path-provisioner", "true", "true", WAITS),
+    ],
+    ids=["mount", "bind mount", "link", "kubelet", "no disk of its own", "etcd", "volumes"],
+)
+def test_only_a_disk_of_containerd_or_the_kubelet_may_be_empty_after_a_boot(run, unit, point, at_boot, fill, when_empty):
+    assert run(f"""
+        shut_down() {{ for each in /var/lib/containerd {point}; do while umount $each 2>/dev/null; do :; done; done; }}
+        look() {{ start {unit}; ours check_data | awk '$1 != "there" {{ print $1 }}'; }}
+        disk {point}; {at_boot}; {fill}; mark
+        shut_down; {at_boot}; look
+        shut_down; disk {point}; {at_boot}; look
+    """) == [*WAITS, *when_empty]
 
 
 def test_data_that_move_behind_a_bind_mount_are_accepted_and_awaited(run):

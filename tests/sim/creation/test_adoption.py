@@ -14,7 +14,7 @@ from sim.simulate import cluster, rows, simulate
 from sim.updates.common import Watch, images, push, versions
 from simulator import scenarios
 from simulator.fake_management import FakeManagement
-from simulator.model import foreign
+from simulator.model import data_disks, foreign
 from simulator.model.machine import MANIFESTS
 from simulator.scenarios import PATIENCE, ready
 
@@ -51,6 +51,21 @@ def with_names(spec):
 
 def files(sim):
     return {name: dict(machine.files.entries) for name, machine in sim.model.machines.items()}
+
+
+def test_a_missing_mount_of_an_adopted_host_is_named_with_no_file_written_there():
+    async def scenario(sim):
+        await adopt(sim, "m1", "w1")
+        machine, before = sim.machine("w1"), files(sim)
+        machine.mounts[data_disks.RUNTIME] = None
+        await sim.settled()
+        assert files(sim) == before
+        data_disks.boot_without(sim.model, machine, data_disks.RUNTIME)
+        await sim.until(lambda report: any("missing in /var/lib/containerd" in each.message for each in report.problems), 120)
+        data_disks.mount_and_reboot(sim.model, machine, data_disks.RUNTIME)
+        await sim.until(ready, 600)
+
+    simulate(cluster("m1", "w1"), scenario)
 
 
 def test_an_adoption_changes_nothing_and_can_be_undone():

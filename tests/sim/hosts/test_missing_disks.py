@@ -146,6 +146,17 @@ def test_a_replaced_disk_is_given_up_once_and_the_new_one_is_guarded(name, point
     simulate(SMALL, scenario)
 
 
+def test_a_disk_of_containerd_that_is_empty_at_each_boot_needs_no_command():
+    async def scenario(sim):
+        await sim.settled()
+        for boot in (data_disks.move, data_disks.replace, data_disks.replace):
+            boot(sim.model, sim.machine("w1"), RUNTIME)
+            await guarded(sim, "w1", RUNTIME)
+        await lose_disk(sim, "w1", RUNTIME, units_wait=True)
+
+    simulate(cluster("m1", "w1"), scenario)
+
+
 def test_a_host_that_has_lost_its_journal_gets_no_advice_for_a_new_host():
     async def scenario(sim):
         await sim.settled()

@@ -72,6 +72,8 @@ def replace(model: Model, machine: Machine, point: str) -> None:
     """Boot the machine with an empty disk in the place of one that has died."""
     disk = boot_without(model, machine, point, units_wait=True)
     disk.has_stand_in = disk.is_dead = True
+    if data_markers.may_be_empty(machine, point):
+        stop_waiting(model, machine, point)
 
 
 def move(model: Model, machine: Machine, point: str, *, recipe: int = 6) -> None:

@@ -13,6 +13,8 @@ if TYPE_CHECKING:
     from simulator.model.machine import Machine
 
 RECORD, MARKER = "/etc/kubernetes/data-directories", "sealcluster-data"
+OWN_DISK = "own disk"
+"""Begins a line of the record that names a directory whose disk may be empty after a boot."""
 COPIED = "copied"
 """Ends a marker that is newer than the record."""
 _KINDS = {
@@ -41,18 +43,33 @@ def mark(machine: Machine, now: float, volumes: Collection[str] = ()) -> None:
     token, directories = f"{machine.name}-{now}", sorted(_in_use(machine, volumes))
     for directory in directories:
         machine.files.write(f"{directory}/{MARKER}", f"{machine.files.text(f'{directory}/{MARKER}')}\n{token}".encode())
-    machine.files.write(RECORD, "\n".join([token, *directories]).encode())
+    disks = [f"{OWN_DISK} {each}" for each in ("/var/lib/containerd", "/var/lib/kubelet") if _is_mounted(machine, each)]
+    machine.files.write(RECORD, "\n".join([token, *directories, *disks]).encode())
+
+
+def _is_mounted(machine: Machine, point: str) -> bool:
+    absent = machine.mounts.get(point)
+    return point in machine.mounts and (absent is None or absent.has_stand_in)
+
+
+def may_be_empty(machine: Machine, directory: str) -> bool:
+    """Return True if a mounted disk is all that this directory needs, and it has one."""
+    return f"{OWN_DISK} {directory}" in machine.files.text(RECORD).splitlines() and _is_mounted(machine, directory)
+
+
+def _recorded(machine: Machine) -> list[str]:
+    return [line for line in machine.files.text(RECORD).splitlines() if not line.startswith(OWN_DISK)]
 
 
 def forget(machine: Machine, directories: Collection[str]) -> None:
     """Take these directories out of the record."""
     if lines := machine.files.text(RECORD).splitlines():
-        machine.files.write(RECORD, "\n".join(line for line in lines if line not in directories).encode())
+        machine.files.write(RECORD, "\n".join(line for line in lines if line.removeprefix(f"{OWN_DISK} ") not in directories).encode())
 
 
 def unmark(machine: Machine) -> None:
     """Remove the record and the markers."""
-    if lines := machine.files.text(RECORD).splitlines():
+    if lines := _recorded(machine):
         for directory in (*lines[1:], *_KINDS):
             machine.files.remove(f"{directory}/{MARKER}")
         machine.files.remove(RECORD)
@@ -64,14 +81,15 @@ def observe(machine: Machine, volumes: Collection[str] = ()) -> DataFacts:
     is_reset = machine.owner is None and not files.exists("/etc/kubernetes/kubelet.conf")
     if is_reset or not files.exists(RECORD):
         return DataFacts(is_outdated=bool(in_use))
-    token, *directories = files.text(RECORD).splitlines()
+    token, *directories = _recorded(machine)
     markers = {directory: files.text(f"{directory}/{MARKER}").splitlines() for directory in directories}
     there = {directory for directory in directories if token in markers[directory]}
-    absent = [directory for directory in directories if directory not in there]
+    emptied = {directory for directory in directories if directory not in there and may_be_empty(machine, directory)}
+    absent = [directory for directory in directories if directory not in there | emptied]
     ignored = tuple(each for each in absent if any(lies_in(each, point) for point in files.text(IGNORED_MOUNTS).splitlines()))
     return DataFacts(
         token=token,
-        present=frozenset(_KINDS.get(directory, "volumes") for directory in there),
+        present=frozenset(_KINDS.get(directory, "volumes") for directory in there | (emptied & in_use)),
         missing={directory: _KINDS.get(directory, "volumes") for directory in absent if directory not in ignored},
         ignored=ignored,
         is_outdated=bool(in_use - there) or any(markers[directory][-1] == COPIED for directory in there),

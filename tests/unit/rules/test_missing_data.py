@@ -80,6 +80,24 @@ def test_only_data_that_serve_the_cluster_get_markers(changes, is_marked):
 
 
 @table(
+    "changes, mounts",
+    {
+        "it serves with a new disk": ([], {ETCD: "/"}),
+        "it fails a test as well": (s.host("m1", symptoms=(Symptom(Part.POD, "", "", ""),)), {ETCD: "/"}),
+        "that is on record": (entry("m1", mounts={ETCD: "/"}), None),
+        "it is converted": (entry("m1", foreign=False), None),
+        "it does not answer": (s.unreachable("m1"), None),
+        "another machine answers": (facts("m1", machine_id="another"), None),
+        "its Node is not Ready": (s.node("m1", ready=False), None),
+        "it lacks a mount": (MOUNT_ON_RECORD, None),
+        "a person ignores the mount": ([MOUNT_ON_RECORD, facts("m1", mounts=MountFacts((ETCD,), {ETCD: "/"}, (ETCD,)))], {}),
+    },
+)
+def test_the_mounts_of_an_adopted_host_are_recorded(changes, mounts):
+    assert rules.mounts_to_record(s.cluster(entry("m1", foreign=True), MOUNTED, changes)).get("m1") == mounts
+
+
+@table(
     "changes, actions, calls_person",
     {
         "all is well": (data(), "", False),

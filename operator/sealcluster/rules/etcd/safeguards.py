@@ -46,7 +46,7 @@ def safeguards_job(view: ClusterView, host: HostView) -> Job:
     cluster = {"apiVersion": API_VERSION, "kind": KIND, "metadata": metadata, "spec": spec}
     records = RecordsCopy(cluster, view.state, view.registry_password).dumps()
     schedule = _schedule(view, host) if _needs_timer(view) else None
-    # The mounts of 0.3.0 are dropped without any change to the cluster, so that reaches the copy only together with something else.
+    # Mounts are recorded and dropped without any change to the cluster, so that reaches the copy only together with something else.
     without_mounts = view.state.with_mounts({name: {} for name, entry in view.state.inventory.items() if entry.mounts})
     compared = RecordsCopy(cluster, without_mounts, view.registry_password).dumps()
     return Job(SAFEGUARDS_JOB, digest(compared, repr(schedule)), SetSafeguards(records, schedule), timeout=60)

@@ -46,7 +46,8 @@ async def mount_wrong_disk(admin: Administrator) -> None:
     """Boot a host with an empty disk over its data. That disk is gone after a later boot."""
     if found := _marked_directory(admin, [RUNTIME, ETCD, KUBELET, IMAGES]):
         name, machine, point = found
-        data_disks.boot_without(admin.model, machine, point, units_wait=True).has_stand_in = True
+        would_be_accepted = data_markers.may_be_empty(machine, point)  # `replace_disk` draws that
+        data_disks.boot_without(admin.model, machine, point, units_wait=True).has_stand_in = not would_be_accepted
         _until_it_is_back(admin, name, machine, point)
 
 

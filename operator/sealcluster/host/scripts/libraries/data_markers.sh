@@ -76,13 +76,37 @@ is_ignored() {
 	return 1
 }
 
-# Prints the lines of the record, each after `there`, `missing` or `ignored`.
+# place_on_disk <directory>: prints its path within its file system, as one word. That changes when its disk is not mounted, also behind a link
+# or a bind mount. An automount point stays when its disk is missing.
+place_on_disk() {
+	path=$(exec readlink -m "$R$1") awk '
+		!/ - autofs / {
+			point = $5 == "/" ? "" : $5
+			gsub(/\\040/, " ", point)
+			if (index(ENVIRON["path"] "/", point "/") != 1 || length(point) < longest) next
+			longest = length(point)
+			place = ($4 == "/" ? "" : $4) substr(ENVIRON["path"], longest + 1) "/"
+		}
+		END { gsub(/ |\\040/, "%20", place); print place }' /proc/self/mountinfo
+}
+
+# is_emptied <token> <directory>: may its disk be empty after a boot, and is one mounted as before? Such a token ends in `@<place on disk>`.
+is_emptied() {
+	case $1 in
+	*@*) [ "${1#*@}" = "$(place_on_disk "$2")" ] ;;
+	*) return 1 ;;
+	esac
+}
+
+# Prints the lines of the record, each after `there`, `missing`, `ignored` or `emptied`.
 check_data() {
 	[ ! -r "$data_record" ] || while read -r data_token data_kind data_path; do
 		if has_marker "$data_token" "$data_kind" "$data_path"; then
 			data_state=there
 		elif is_ignored "$data_path"; then
 			data_state=ignored
+		elif is_emptied "$data_token" "$data_path"; then
+			data_state=emptied
 		else
 			data_state=missing
 		fi

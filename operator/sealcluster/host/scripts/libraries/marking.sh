@@ -10,13 +10,21 @@ mark_data() (
 	lines=''
 	while read -r kind data_path; do
 		marker=$R$data_path/$data_marker
+		place=''
+		! may_be_emptied "$kind" "$data_path" || place=@$(place_on_disk "$data_path") || exit 1
 		# The first line break ends a line that a full disk has cut off.
-		[ ! -L "$marker" ] && printf '\n%s\n' "$token $kind $data_path" >>"$marker" || exit 1
-		lines="$lines$token $kind $data_path$newline"
+		[ ! -L "$marker" ] && printf '\n%s\n' "$token$place $kind $data_path" >>"$marker" || exit 1
+		lines="$lines$token$place $kind $data_path$newline"
 		set -- "$@" "$marker" "$R$data_path"
 	done <"$d/in/data"
 	[ $# -gt 0 ] && sync "$@" && write_data_record "$lines"
 )
+
+# may_be_emptied <kind> <directory>: could it be on an instance store or a tmpfs? Nothing tells the former from another disk.
+may_be_emptied() {
+	[ "$1" = containerd ] || [ "$1" = kubelet ] || return 1
+	! stat -L -c %d "$R/" "$R/var/lib" | grep -q -x -F -e "$(stat -L -c %d "$R$2")"
+}
 
 # Prints the directories that have a disk of their own inside another data directory.
 inner_disks() {

@@ -20,7 +20,7 @@ visible_data() {
 		"$R"/opt/local-path-provisioner/pvc-*; do
 		[ ! -e "$path" ] || { path=${path#"$R"} && printf 'there - - %s\n' "${path%/*}"; }
 	done | { cat && check_data; } | awk '
-		{ state = $1; sub(/^[^ ]* [^ ]* [^ ]* /, ""); if (state != "ignored") found[$0] = state }
+		{ state = $1; sub(/^[^ ]* [^ ]* [^ ]* /, ""); if (state == "there" || state == "missing") found[$0] = state }
 		END { for (path in found) if (found[path] == "there") print path }' | sort
 }
 

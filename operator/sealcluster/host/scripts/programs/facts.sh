@@ -206,7 +206,7 @@ fi 2>/dev/null
 [ -z "$REGISTRY" ] || has_images "$R$REGISTRY/docker/registry/v2" || section registry-empty
 if [ -n "$REGISTRY" ]; then
 	describe_data "$VOLUMES" 2>/dev/null
-	# Mounts guard a host of 0.3.0 until it has markers. They also tell whether etcd has a disk of its own.
+	# Mounts guard an adopted host, or one of 0.3.0, until it has markers. They also tell whether etcd has a disk of its own.
 	if [ -n "$WANT_ETCD" ] || [ ! -e "$data_record" ]; then describe_mounts "$REGISTRY"; fi
 fi
 

@@ -30,10 +30,25 @@ is_ignored() {
   return 1
 }
 
+# Prints a directory's path within its file system, which changes when its disk is not mounted.
+place_on_disk() {
+  path=$(readlink -m "$1") awk '
+    !/ - autofs / {
+      point = $5 == "/" ? "" : $5
+      gsub(/\\040/, " ", point)
+      if (index(ENVIRON["path"] "/", point "/") != 1 || length(point) < longest) next
+      longest = length(point)
+      place = ($4 == "/" ? "" : $4) substr(ENVIRON["path"], longest + 1) "/"
+    }
+    END { gsub(/ |\\040/, "%20", place); print place }' /proc/self/mountinfo
+}
+
 [ -r $record ] || exit 0
 while read -r token kind directory; do
   is_needed "$kind" || continue
   if grep -qsxF -- "$token $kind $directory" "$directory/sealcluster-data" || is_ignored "$directory"; then continue; fi
+  # A token that names a place is for a disk that may be empty after a boot. It only has to be mounted.
+  if [[ $token == *@* && ${token#*@} == "$(place_on_disk "$directory")" ]]; then continue; fi
   echo "Error: $unit waits for the data in $directory. Mount their disk, or follow the cluster's status to do without them" >&2
   exit 1
 done <$record
