@@ -338,7 +338,8 @@ class NetworkMonitor:
             self._verdict = None
         host.addresses = facts.addresses
         host.misses_changes = facts.misses_service_changes
-        if probe is not None and facts.network_probe is not None:
+        # A host that has left the ring during its probe never repeats it, so its failures would stay undecided.
+        if probe is not None and facts.network_probe is not None and name in self._places:
             self._saw_probe(host, probe, _findings(name, probe, facts.network_probe, facts.pod_probe or PodProbe()), now)
 
     def _saw_probe(self, host: _Host, probe: Probe, found: Iterable[Finding], now: float) -> None:
