@@ -118,6 +118,26 @@ def test_a_unit_of_recipe_5_is_made_to_wait_for_the_present_mounts(run):
     """) == ["starts", "waits", "starts"]
 
 
+def test_volumes_that_hosts_share_get_no_marker(run):
+    assert run("""
+        printf '#!/bin/sh\necho nfs' >/run/tools/stat; chmod +x /run/tools/stat
+        mkdir -p /opt/local-path-provisioner/pvc-1; mark; ls /opt/local-path-provisioner
+    """) == ["pvc-1"]
+
+
+def test_the_marker_of_a_former_system_is_not_left_for_kubeadm(run):
+    assert run("disk /var/lib/etcd; touch /var/lib/etcd/sealcluster-data; ours unmark_data; ls /var/lib/etcd") == []
+
+
+@pytest.mark.parametrize("remains", ["printf '\\nnew et'", "head -c 99 /dev/zero"])
+def test_a_marker_counts_and_is_renewed_after_a_power_cut(run, remains):
+    assert run(f"""
+        etcd_has --data-dir=/var/lib/etcd; mkdir -p /var/lib/etcd/member; mark
+        {remains} | tee /etc/kubernetes/data-directories.new >>/var/lib/etcd/sealcluster-data; start kubelet
+        mark; start kubelet; ours check_data | cut -d ' ' -f 1 | uniq
+    """) == ["starts", "starts", "there"]
+
+
 def test_no_marker_is_left_for_kubeadm_or_after_a_reset(run):
     assert run("""
         etcd_has --data-dir=/var/lib/etcd; mkdir -p /var/lib/etcd/member /opt/local-path-provisioner; mark

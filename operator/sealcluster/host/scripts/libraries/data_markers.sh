@@ -52,9 +52,18 @@ holds_data() {
 	kubelet) set -- "$R$2/config.yaml" ;;
 	containerd) set -- "$R$2/io.containerd.metadata.v1.bolt" ;;
 	images) set -- "$R$2/data" ;;
+	volumes) [ -d "$R$2" ] && ! is_shared "$2" && set -- "$R$2/." || return 1 ;;
 	*) set -- "$R$2/." ;;
 	esac
 	[ -w "$1" ]
+}
+
+# is_shared <directory>: may other hosts have it too? They would renew and remove each other's marker. GlusterFS shows as FUSE.
+is_shared() {
+	case $(exec stat -f -c %T "$R$1") in
+	nfs* | cifs | smb* | ceph | fuse* | gfs* | ocfs2 | lustre | gpfs | fhgfs | v9fs | vboxsf) return 0 ;;
+	*) return 1 ;;
+	esac
 }
 
 # has_marker <token> <kind> <directory>
@@ -119,7 +128,7 @@ print_if_in_use() {
 	! holds_data "$@" || printf '%s %s\n' "$@"
 }
 
-# describe_data <more directories of volumes>: starts one process.
+# describe_data <more directories of volumes>: starts one process, and one for each such directory that exists.
 describe_data() {
 	section data-in-use
 	each_data_directory print_if_in_use "$1"

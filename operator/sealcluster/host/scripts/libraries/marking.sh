@@ -58,6 +58,7 @@ forget_data() (
 # Removes the record, and then the markers. kubeadm refuses a directory for etcd that has one.
 unmark_data() {
 	[ ! -e "$data_record" ] || { mv "$data_record" "$data_record.new" && sync "${data_record%/*}"; } || return 1
+	remove_marker etcd /var/lib/etcd # its disk may have outlasted the system that had the record
 	[ -e "$data_record.new" ] || return 0
 	while read -r _ data_kind data_path; do remove_marker "$data_kind" "$data_path"; done <"$data_record.new"
 	each_data_directory remove_marker ''
