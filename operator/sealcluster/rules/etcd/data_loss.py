@@ -1,11 +1,8 @@
 """Tell people that etcd has lost its data, and how to get them back."""
 
-import time
-
 from sealcluster.api.conditions import Reason
 from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.data_markers import describe_missing
-from sealcluster.core.facts import Snapshot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Problem
 from sealcluster.core.quorum import etcd_state
@@ -13,6 +10,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.rules.commands import Offer, offer, repair_command
 from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.etcd.data_identity import recorded_data
+from sealcluster.rules.etcd.newest_backup import use_backup, utc
 from sealcluster.rules.etcd.restore import OWN_DATA, snapshot_of, uid_on
 from sealcluster.rules.etcd.restore_checks import has_running_survivor, newest_snapshot, offer_other_data, offer_restore, remedy_for_damage
 from sealcluster.rules.missing_data import remedy_for_missing_data
@@ -66,8 +64,8 @@ def _choice(view: ClusterView, host: HostView) -> Offer:
     source = newest_snapshot(view) or ""
     snapshot = snapshot_of(view, source)
     if snapshot is not None:
-        ways.append(offer_restore(view, f"restore the newest snapshot, which discards all writes since {_utc(snapshot.time)}", source))
-    if backup := _use_backup(view, snapshot):
+        ways.append(offer_restore(view, f"restore the newest snapshot, which discards all writes since {utc(snapshot.time)}", source))
+    if backup := use_backup(view, snapshot):
         ways.append(backup)
     listed = "; ".join(f"({number}) {way}" for number, way in enumerate(ways, 1))
     return offer(f"choose: {listed}", running.annotations, "")
@@ -81,31 +79,7 @@ def _keep_running_data(view: ClusterView, host: HostView) -> Offer:
         return offer_other_data(view, host)
     age = "of an unknown time"
     if host.facts is not None and host.facts.snapshots:
-        taken = _utc(host.facts.snapshots[0].time)
+        taken = utc(host.facts.snapshots[0].time)
         is_behind = host.lost_data is DataLoss.BEHIND_SNAPSHOT
         age = f"from before {taken} unless the right disk is back" if is_behind else f"from {taken} or later"
     return offer_restore(view, f"keep the running data, {age}, which discards the writes that they lack", f"{host.name}/{OWN_DATA}")
-
-
-def _use_backup(view: ClusterView, snapshot: Snapshot | None) -> str:
-    """Return the way that uses the newest backup, or why that is none; empty if the cluster has no backup."""
-    if view.spec.etcd.backup is None:
-        return ""
-    if view.backups is None or view.backups.problem is not None:
-        return "the S3 store has not answered, and may have a newer backup"
-    if not view.backups.found:
-        return ""
-    backup = view.backups.found[0]
-    # After an earlier step back, a newer backup may have a lower revision.
-    is_newer = snapshot is None or backup.revision > snapshot.revision or backup.time > round(snapshot.time)
-    if not is_newer:
-        return f"the newest backup, of {_utc(backup.time)}, has nothing newer"
-    return (
-        "reinstall the control-plane hosts and rebuild them from the newest backup (docs/disaster-recovery.md), "
-        f"which discards all writes since {_utc(backup.time)}: "
-        f"sealcluster recover {view.backups.url}/{backup.name} --identity FILE --rebuild"
-    )
-
-
-def _utc(seconds: float) -> str:
-    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))

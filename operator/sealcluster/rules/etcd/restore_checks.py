@@ -23,6 +23,7 @@ from sealcluster.rules.commands import Offer, offer, restore_command
 from sealcluster.rules.disruption import first_obstacle
 from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.etcd.health import members_without_host
+from sealcluster.rules.etcd.newest_backup import use_backup
 from sealcluster.rules.etcd.restore import (
     OWN_DATA,
     can_abort,
@@ -357,9 +358,8 @@ def remedy_for_damage(view: ClusterView) -> str:
     if source is None:
         return "build the control plane again from a backup: sealcluster recover BACKUP --identity FILE --rebuild"
     request = unused_value(view.state, RESTORE_ANNOTATION, source)
-    return offer(
-        f"restore {_with_its_loss(request)}: {restore_command(view, request)}", {RESTORE_ANNOTATION: request}, "repair the control plane"
-    )
+    text = f"restore {_with_its_loss(request)}: {restore_command(view, request)}{_or_backup(view, request)}"
+    return offer(text, {RESTORE_ANNOTATION: request}, "repair the control plane")
 
 
 def _best_survivor(view: ClusterView) -> HostView | None:
@@ -407,7 +407,15 @@ def _remedy_for_lost_hosts(view: ClusterView, lost: Sequence[HostView], request:
     # `sealcluster restore` removes them itself.
     removal = "remove them from spec.hosts and " if view.managed_by is ManagedBy.OUTSIDE_OPERATOR else ""
     back = _bring_back(view)
-    return offer(f"{back} {OR_LOST}, {removal}restore {what}: {command}", annotations, back, [each.name for each in lost])
+    text = f"{back} {OR_LOST}, {removal}restore {what}: {command}{_or_backup(view, request)}"
+    return offer(text, annotations, back, [each.name for each in lost])
+
+
+def _or_backup(view: ClusterView, request: str) -> str:
+    """Return the end of a remedy that restores a snapshot, which compares it with the newest backup."""
+    _, revision = parse_request(request)
+    backup = use_backup(view, snapshot_of(view, request)) if revision else ""
+    return f"; as an alternative, {backup}" if backup else ""
 
 
 def _with_its_loss(request: str) -> str:

@@ -8,7 +8,7 @@ from sealcluster.core.observed_cluster import BackupView
 from sealcluster.core.plan import Problem
 from sealcluster.core.state import DataRecord
 from sealcluster.rules.etcd.data_loss import data_loss_problems
-from sealcluster.rules.etcd.restore_checks import obstacle
+from sealcluster.rules.etcd.restore_checks import obstacle, remedy_for_damage
 from tables import table
 from unit.core.situations import (
     ADOPTED,
@@ -123,3 +123,20 @@ ALLOWED = [SPLIT_OFF, spec(hostRepair={"rebuild": True})]
 )
 def test_when_a_person_is_needed(situation, terminal):
     assert [problem.terminal for problem in data_loss_problems(cluster(situation))] == terminal
+
+
+@table(
+    "situation, ending",
+    {
+        "a newer backup": ([backup_store(), stored(backup(101))], "s3://backups/c/101 --identity FILE --rebuild"),
+        "the same": ([backup_store(), stored(backup(100))], "has nothing newer"),
+        "no store": ([], "restore=m1/100"),
+    },
+)
+def test_the_snapshot_for_a_damaged_member_is_compared_with_the_newest_backup(situation, ending):
+    view = cluster(sized(1, 1), NO_API, etcd_stopped("m1"), snapshots("m1", snapshot(100, HOUR)), situation)
+    assert remedy_for_damage(view).endswith(ending)
+
+
+def test_no_backup_is_offered_beside_the_data_of_a_running_member():
+    assert remedy_for_damage(cluster(backup_store(), stored(backup(101)))).endswith("/data")
