@@ -8,13 +8,16 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 from cryptography import x509
-from cryptography.hazmat.primitives.serialization import BestAvailableEncryption, Encoding, PrivateFormat
+from cryptography.hazmat.primitives.serialization import BestAvailableEncryption, Encoding, NoEncryption, PrivateFormat
 
 from labkit import openssl
 from sealcluster.core.authorities import certificates, in_use, replaced, without_former
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.key_files import IN_USE
 from sealcluster.core.ports import PKI, CertificatePolicy, NodeIdentity
+from sealcluster.core.retired_keys import fingerprints_of_authorities, with_retired
+from sealcluster.core.state import StateRecord
+from sealcluster.engine.custom_cas import _check_rotation
 from sealcluster.engine.keys_of_hosts import with_keys_of_hosts
 from sealcluster.pki.adapter import Certificates
 from sealcluster.pki.authority import custom_authority, is_successor, key_usage, load_authority
@@ -208,3 +211,16 @@ def test_a_pod_accepts_the_server_through_four_rotations_and_no_retired_ca_is_tr
         assert python_accepts(tmp_path, first.ca[0], pki.ca) == (number < 5)
         assert python_accepts(tmp_path, in_use(pki.ca)[0], pki.ca)
         assert not python_accepts(tmp_path, in_use(pki.ca)[0], former.ca)
+
+
+@pytest.mark.parametrize("form", [PrivateFormat.TraditionalOpenSSL, PrivateFormat.PKCS8])
+def test_a_retired_key_is_refused_as_the_next_ca_even_with_a_new_certificate(form):
+    pki, state = cluster_with(GOOD.pair, BEGINNING), StateRecord("id")
+    for successor in (OTHER, issue("third", ROOT)):
+        both = add_successors(pki, BEGINNING, YEARS, {"ca": successor.pair})
+        pki, state = without_former(both), with_retired(state, fingerprints_of_authorities(both))
+    certs = Certificates(BEGINNING.timestamp, admin_kubeconfig)
+    again = issue("good", ROOT, days=100).pair[0], GOOD.key.private_bytes(Encoding.PEM, form, NoEncryption()).decode()
+    _check_rotation(certs, state, pki, {"ca": issue("fourth", ROOT).pair}, certs.custom_chains(pki))
+    with pytest.raises(TerminalError, match="a rotation has retired its key"):
+        _check_rotation(certs, state, pki, {"ca": again}, certs.custom_chains(pki))
