@@ -53,6 +53,7 @@ from sealcluster.rules.host_removal import (
     ownership,
     request_to_remove,
     with_host_removed,
+    with_losses_served,
 )
 from sealcluster.rules.init_control_plane import init_digest
 from sealcluster.rules.kept_images import has_only_copy
@@ -68,7 +69,7 @@ from sealcluster.rules.missing_nodes import (
 )
 from sealcluster.rules.names import JOIN_CONTROL_PLANE, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.node_addresses import stranded_member_problem
-from sealcluster.rules.reinstallation import confirmed_hosts, sign_of_life, with_confirmation
+from sealcluster.rules.reinstallation import confirmed_hosts, refuted_hosts, sign_of_life, with_confirmation
 from sealcluster.rules.removal_guards import clients_guard, quorum_guard, reason_to_stay, replacement_guard
 from sealcluster.rules.treatment import is_asked_to_rejoin
 
@@ -80,6 +81,7 @@ REJOIN = ActionType("rejoin", "leave the cluster and join it again", Stops.PODS,
 UNDO_JOIN = ActionType("undo-join", "undo its join", Stops.MEMBER, needs_drain=True)
 RETURN = ActionType("return", "let it join again", Stops.NOTHING)
 FORGET_REJOINS = ActionType("forget-rejoins", "forget which hosts may join again", Stops.NOTHING)
+DISMISS = ActionType("dismiss", "dismiss the confirmation that {subject} was reinstalled", Stops.NOTHING)
 CORDON = ActionType("cordon", "cordon", Stops.PODS)
 UNCORDON = ActionType("uncordon", "uncordon", Stops.NOTHING)
 DRAIN = ActionType("drain", "drain", Stops.PODS)
@@ -134,6 +136,7 @@ class RemoveHosts(Phase):
             rejoins, rejoin_problems = self._plan_rejoins(view, returning)
             actions += rejoins
             problems += rejoin_problems
+        actions += [Action(self.name, DISMISS, subject=host.name, why="its kubelet still reports") for host in refuted_hosts(view)[:1]]
         if settled_rejoins(view):
             actions.append(Action(self.name, FORGET_REJOINS, why="they have their Nodes", housekeeping=True))
         has_settled_claims = without_settled_claims(view, view.state).lost_claims != view.state.lost_claims
@@ -451,6 +454,8 @@ class RemoveHosts(Phase):
         """Run one step of a removal, or forget the claims of lost hosts that are settled."""
         if action.type is FORGET_CLAIMS:
             await context.executor.update_state(lambda state: without_settled_claims(view, state))
+        elif action.type is DISMISS:
+            await context.executor.update_state(lambda state: with_losses_served(view, state, action.subject))
         elif action.type is FORGET_REJOINS:
             settled = settled_rejoins(view)
             await context.executor.update_state(lambda state: state.with_allowed_rejoins(set(state.allowed_rejoins) - settled))

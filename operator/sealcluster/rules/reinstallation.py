@@ -13,12 +13,14 @@ from sealcluster.core.plan import Problem
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
+from sealcluster.render.fingerprint import fingerprint
 from sealcluster.rules import waits
 from sealcluster.rules.commands import loss_command, removal_commands
 from sealcluster.rules.host_removal import acknowledged, acknowledgement, acknowledgements, confirmation, new_host_key, with_losses_served
 
 REFUTED_AFTER = 180.0
 """The seconds after which a kubelet that still reports refutes a confirmation. Kubernetes notices its end within a minute."""
+_REPLACED_KEY = "that key is from before a reinstallation and no longer counts: put the expected key back, or make a new one and list it"
 _OF_ANOTHER_MACHINE = (Reason.HOST_KEY_MISMATCH, Reason.HOST_IDENTITY_CHANGED)
 
 
@@ -58,6 +60,15 @@ def sign_of_life(view: ClusterView, host: HostView) -> Wait | None:
     return waits.for_time(f"the kubelet of the former {host.name} to stop, which shows that it was reinstalled", host.name)
 
 
+def _is_refuted(view: ClusterView, host: HostView) -> bool:
+    return sign_of_life(view, host) is not None and host.unreachable_for >= REFUTED_AFTER
+
+
+def refuted_hosts(view: ClusterView) -> list[HostView]:
+    """Return the hosts whose confirmation was a mistake. If it stayed open, their kubelet's next outage would get them cleaned."""
+    return [host for host in confirmed_hosts(view) if _is_refuted(view, host)]
+
+
 def with_confirmation(view: ClusterView, state: StateRecord, host: HostView) -> StateRecord:
     """Return the record with the successor's key. A later command or operator goes on without the annotation."""
     assert host.entry is not None
@@ -81,11 +92,13 @@ def _is_answered(view: ClusterView, host: HostView) -> bool:
     if host.leaving or view.deleting:
         return acknowledged(view, host)
     # A person who was wrong must see the problem again, because its other remedy is the one that helps.
-    is_refuted = sign_of_life(view, host) is not None and host.unreachable_for >= REFUTED_AFTER
-    return not is_refuted and host in confirmed_hosts(view)
+    return not _is_refuted(view, host) and host in confirmed_hosts(view)
 
 
 def _with_way_back(view: ClusterView, host: HostView, problem: Problem) -> Problem:
     command = loss_command(view, acknowledgement(view, reinstalled=host))
     way = _other_way(view, host) or f"give up the data that it had, local volumes included, and let it join again: {command}"
-    return replace(problem, remedy=worded("{}; if it was reinstalled, {}", problem.remedy, way))
+    assert host.entry is not None
+    has_replaced_key = host.refused_key is not None and fingerprint(host.refused_key.key) in host.entry.replaced_keys
+    first = _REPLACED_KEY if has_replaced_key else problem.remedy
+    return replace(problem, remedy=worded("{}; if it was reinstalled, {}", first, way))

@@ -73,6 +73,9 @@ def test_a_confirmation_does_nothing_to_a_host_that_still_works():
         await asyncio.sleep(240)
         assert sim.last.blocked
         assert (sim.kube.nodes["w1"].uid, node.taints) == (node.uid, ())
+        machine.units.sicken("kubelet", "a later fault", "a person", sim.model.now())
+        await asyncio.sleep(120)
+        assert sim.last.view.cluster.nodes["w1"].stale and offered(sim.last).endswith("@again")
         assert machine.host_key not in machine.login.offered_to
 
     simulate(cluster("m1", "w1"), scenario)

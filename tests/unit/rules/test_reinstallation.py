@@ -69,6 +69,7 @@ def test_a_confirmation_counts_only_for_that_machine_and_that_key(changes, names
         "an operator": ("w1", new_key("w1"), [Says("compare; if it was reinstalled", "local volumes", f"lost={value('w1')} ")]),
         "the command line": ("w1", [new_key("w1"), s.COMMAND_LINE], [Says(f"retry c --acknowledge-lost {value('w1')}")]),
         "beside another confirmation": ("w1", [new_key("w1"), confirmed("w2")], [Says(f"{value('w1')},{value('w2')}")]),
+        "a key that was replaced": ("w1", [new_key("w1"), s.entry("w1", replaced_keys=(fingerprint(KEY),))], [Says("no longer counts")]),
         "the key of a jump host": ("w1", s.unreachable("w1"), ["compare"]),
         "the only member": ("m1", [s.sized(1, 1), new_key("m1")], [Says("--rebuild")]),
         "no API": ("m1", [new_key("m1"), s.NO_API], [Says("once an API server answers")]),
@@ -131,3 +132,17 @@ def test_a_confirmation_of_another_key_is_reported():
 def test_a_lost_host_that_would_be_awaited_again_must_leave_the_spec(changes, asks_for_edit):
     problem = host_removal.lost_host_problem(*s.on("w1", s.unreachable("w1"), changes), "remove-hosts")
     assert ("remove it from spec.hosts" in problem.remedy) is asks_for_edit
+
+
+@table(
+    "changes, names",
+    {
+        "its kubelet goes on": ([], "w1"),
+        "its Node may lag": (s.host("w1", unreachable_for=179), ""),
+        "it is silent": (s.node("w1", stale=True), ""),
+        "it is dismissed": (s.served(ACKNOWLEDGE_LOST_ANNOTATION, value("w1")), ""),
+    },
+)
+def test_a_working_host_refutes_its_confirmation(changes, names):
+    view = s.cluster(confirmed("w1"), s.node("w1", stale=False), s.host("w1", unreachable_for=180), changes)
+    assert s.names_of(rules.refuted_hosts(view)) == names
