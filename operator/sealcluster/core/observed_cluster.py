@@ -348,8 +348,8 @@ class ObservedCluster:
 
     @cached_property
     def to_be_replaced(self) -> tuple[HostView, ...]:
-        """Control-plane hosts that were removed from the spec and have not begun to leave. They may serve until others have joined."""
-        hosts = (h for h in self.leaving if h.is_control_plane and h.entry is not None and not h.entry.has_begun_to_leave)
+        """Control-plane hosts that were dropped or made workers, and have not begun to leave. They may serve until others have joined."""
+        hosts = (h for h in self.leaving if h.was_control_plane and h.entry is not None and not h.entry.has_begun_to_leave)
         return tuple(h for h in hosts if h.facts is not None and self.joined(h))
 
     @cached_property

@@ -8,6 +8,7 @@ import re
 from collections.abc import Mapping
 
 from sealcluster.api.conditions import ConditionType, Reason
+from sealcluster.core.activities import Activity
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
@@ -29,10 +30,11 @@ from sealcluster.rules.load_balancer import (
     balancer_known,
     balancer_manifest,
     balancer_written,
+    leaving_with_old_backends,
     other_manifests,
 )
 
-WRITE = ActionType("write", "write the load balancer", Stops.NOTHING)
+WRITE = ActionType("write", "write the load balancer", Stops.NOTHING, permit=UPKEEP.also_during(Activity.REMOVAL))
 WAIT = ActionType("wait", "start the load balancer", Stops.NOTHING)
 CONNECT = ActionType("connect", "connect kubelet to the load balancer", Stops.NOTHING)
 WRITE_JOB = "load-balancer"
@@ -67,13 +69,15 @@ class LoadBalancer(Phase):
             crash = host.facts.balancer_crash if host.facts is not None else None
             if action.type is WAIT and crash:
                 problems.append(self._crash_problem(host, crash))
-        return PhasePlan(tuple(actions), tuple(problems), done=len(workers) - len(actions), total=len(view.workers))
+        done = len(workers) - len(actions)
+        actions += [self._write(host) for host in leaving_with_old_backends(view)]
+        return PhasePlan(tuple(actions), tuple(problems), done=done, total=len(view.workers))
 
     def _next_action(self, view: ClusterView, host: HostView) -> Action | None:
         """Plan to write the load balancer, to wait for it, or to connect kubelet to it. Return None if all is done."""
         if balancer(view, host) != EXTERNAL:
             if host.unfinished(WRITE_JOB) or not balancer_written(view, host):
-                return Action(self.name, WRITE, host.name, why="its list of API servers differs", job=WRITE_JOB)
+                return self._write(host)
             if not balancer_answers(view, host):
                 wait = waits.for_health("the load balancer to answer", host.name)
                 why = "its pod is starting"
@@ -81,6 +85,9 @@ class LoadBalancer(Phase):
         if _kubelet_bypasses_balancer(host):
             return Action(self.name, CONNECT, host.name, why="it depends on one API server")
         return None
+
+    def _write(self, host: HostView) -> Action:
+        return Action(self.name, WRITE, host.name, why="its list of API servers differs", job=WRITE_JOB)
 
     def _crash_problem(self, host: HostView, crash: str) -> Problem:
         """Return the problem of a load balancer whose container has crashed."""

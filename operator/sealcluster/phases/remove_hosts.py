@@ -160,7 +160,7 @@ class RemoveHosts(Phase):
         """
         actions: list[Action] = []
         problems: list[Problem] = []
-        # Workers get the slots first: the load balancer of one that leaves knows no new control-plane host.
+        # Workers get the slots first: one that leaves is not told of a new registry host.
         for host in sorted((*view.leaving, *confirmed_hosts(view)), key=lambda each: each.was_control_plane):
             is_lost = acknowledged_lost(view, host) or not host.leaving
             if out_of_reach(host) and not is_lost:

@@ -85,7 +85,7 @@ class Budget:
         rejoins = host.entry is not None and host.entry.departure is Departure.REJOIN
         if rejoins or _is_down(self._view, host):
             ignored |= {Absence.DOWN, Absence.AWAITING_JOIN}
-        if purpose is Purpose.UPDATE and host.is_control_plane:  # the queue lets it begin only alone, and beside healthy hosts
+        if purpose is Purpose.UPDATE and host.was_control_plane:  # the queue lets it begin only alone, and beside healthy hosts
             ignored |= {Absence.UPDATING, Absence.RESERVED, Absence.DOWN}
         if purpose is Purpose.UPDATE and _joins_await_update(self._view):
             ignored.add(Absence.AWAITING_JOIN)

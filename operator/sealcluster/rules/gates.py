@@ -13,6 +13,7 @@ from sealcluster.core.plan import Action, PhasePlan
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Awaited, Kind, Wait
 from sealcluster.rules import waits
+from sealcluster.rules.removal_guards import replacement_guard
 
 
 def reason_to_await_gates(view: ClusterView, action: Action, starting: Sequence[Action]) -> Wait | None:
@@ -79,11 +80,13 @@ def _other_host_in_progress(view: ClusterView, besides: str, starting: Sequence[
 def _is_in_progress(view: ClusterView, host: HostView) -> bool:
     """Return whether the host's removal, drain for maintenance, or update has begun and is not finished.
 
-    A leaving host that is lost counts as finished.
+    A leaving host that is lost counts as finished. So does one that was drained for other work and awaits its replacement,
+    whose join may need the update of another host.
     """
     assert host.entry is not None
     if host.leaving:
-        if host.facts is None:
+        is_parked = drained_for(host.entry) is not None and not host.entry.has_begun_to_leave
+        if host.facts is None or (is_parked and replacement_guard(view, host) is not None):
             return False
         is_drained = Purpose.REMOVAL in drain_of(view, host).purposes and view.node(host) is not None
         return is_drained or _has_passed_gates(view, host)

@@ -22,7 +22,7 @@ def entries_known(view: ClusterView, host: HostView) -> bool:
         return True
     if not view.joined(host):
         return False
-    return host.is_control_plane or balancer_known(view, host)
+    return host.was_control_plane or balancer_known(view, host)
 
 
 def hosts_file_written(view: ClusterView, host: HostView) -> bool:
@@ -44,7 +44,7 @@ def hosts_entries(view: ClusterView, host: HostView) -> tuple[tuple[str, str], .
     api = api_address(view, host)
     if api:
         entries.append((api, str(view.spec.endpoint.domain)))
-    if not host.is_control_plane and balancer(view, host) == LVSCARE:
+    if not host.was_control_plane and balancer(view, host) == LVSCARE:
         entries.append((host.node_ip, "lvscare.node.ip"))
     return tuple(entries)
 
@@ -63,7 +63,7 @@ def registry_address(view: ClusterView, host: HostView, registry: HostView) -> s
 
 def api_address(view: ClusterView, host: HostView) -> str:
     """Return the address of `spec.endpoint.domain` on this host. It is empty while no control-plane host is known."""
-    if host.is_control_plane:
+    if host.was_control_plane:
         return _api_address_on_control_plane(view, host)
     return _api_address_on_worker(view, host)
 

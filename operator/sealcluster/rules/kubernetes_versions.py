@@ -69,7 +69,7 @@ def stages(view: ClusterView, host: HostView) -> tuple[ImageInfo, ...]:
 
     These are the intermediate versions. A host that leaves is not drained for the last version either.
     """
-    if not host.is_control_plane:
+    if not host.was_control_plane:
         return ()
     images = list(view.intermediate_for(host))
     if host.leaving:

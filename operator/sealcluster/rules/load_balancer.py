@@ -4,6 +4,7 @@ from dataclasses import replace
 from functools import lru_cache
 
 from sealcluster.api import SealClusterSpec
+from sealcluster.core.drains import Purpose, drain_of
 from sealcluster.core.errors import invalid_spec
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
@@ -32,10 +33,10 @@ def _deciding_images(view: ClusterView, host: HostView) -> tuple[ImageInfo, ...]
     """Return the cluster images that determine the host's load balancer. Without any, the host keeps what it has.
 
     A host that waits for its update keeps its load balancer. If that is lost, it gets the one of the update early,
-    or the former one while the update's images cannot be had.
+    or the former one while the update's images cannot be had. So does one that is to leave: it may know no registry any more.
     """
     images = view.images_for(host)
-    if images:
+    if images and not host.departs:
         return images
     manifests = host.facts.pod_images if host.facts is not None else {}
     has_balancer = LVSCARE_MANIFEST in manifests or HAPROXY_MANIFEST in manifests
@@ -151,6 +152,17 @@ def balancer_written(view: ClusterView, host: HostView) -> bool:
         return False
     earlier = (_files(view, host, starts_clean=starts_clean, ends_last=False) for starts_clean in (True, False))
     return any(_has_files(host.facts, files) for files in earlier)
+
+
+def leaving_with_old_backends(view: ClusterView) -> list[HostView]:
+    """Return the workers that are to leave and still serve pods, and whose load balancers do not match the control plane.
+
+    They may wait for new hosts or a PDB until every API server that they know has gone.
+    """
+    workers = (host for host in view.leaving if host.departs and not host.was_control_plane and not host.foreign)
+    serving = (host for host in workers if view.has_ready_node(host) and Purpose.REMOVAL not in drain_of(view, host).purposes)
+    known = (host for host in serving if ours(view, host) and view.joined(host) and balancer_known(view, host))
+    return [host for host in known if balancer(view, host) != EXTERNAL and not balancer_written(view, host)]
 
 
 def _has_files(facts: HostFacts, files: tuple[File, ...]) -> bool:

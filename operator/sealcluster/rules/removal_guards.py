@@ -19,7 +19,14 @@ from sealcluster.rules.drains import is_out_of_service, serves_nothing
 from sealcluster.rules.hosts_file import entries_known, hosts_file_written
 from sealcluster.rules.kept_images import KEEP_JOB, is_getting_copy
 from sealcluster.rules.kubernetes_versions import next_intermediate
-from sealcluster.rules.load_balancer import EXTERNAL, balancer, balancer_answers, balancer_known, balancer_written
+from sealcluster.rules.load_balancer import (
+    EXTERNAL,
+    balancer,
+    balancer_answers,
+    balancer_known,
+    balancer_written,
+    leaving_with_old_backends,
+)
 from sealcluster.rules.replacements import arrivals, makes_room
 
 ETCD_BROKEN = 60.0
@@ -156,9 +163,12 @@ def _load_balancer_guard(view: ClusterView, clients: list[HostView]) -> Guard | 
             continue
         has_switched = balancer_written(view, worker) and balancer_answers(view, worker)
         if not has_switched:
-            wait = waits.for_step(f"the load balancer on {worker.name} to switch", "load-balancer", worker.name)
-            return Guard(wait, worker.name)
-    return None
+            return _switch_guard(worker)
+    return next((_switch_guard(worker) for worker in leaving_with_old_backends(view) if not view.failing(worker)), None)
+
+
+def _switch_guard(worker: HostView) -> Guard:
+    return Guard(waits.for_step(f"the load balancer on {worker.name} to switch", "load-balancer", worker.name), worker.name)
 
 
 def _registry_guard(view: ClusterView, leaving: HostView, clients: list[HostView]) -> Guard | None:

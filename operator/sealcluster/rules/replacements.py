@@ -2,7 +2,8 @@
 
 from typing import NamedTuple
 
-from sealcluster.core.host_view import HostView
+from sealcluster.core.activities import Activity
+from sealcluster.core.host_view import BOOT_TIME, HostView
 from sealcluster.core.reuse import reusable
 from sealcluster.core.view import ClusterView
 
@@ -13,7 +14,7 @@ class Arrivals(NamedTuple):
     joining: list[str]
     """They can join while all others stay."""
     starting: list[str]
-    """They have joined and answer, and their Nodes are not Ready."""
+    """They have joined, and their Nodes are not Ready. No record tells whether they ever were."""
     successors: dict[str, str]
     """By leaving host: the host that can join only once that has left."""
 
@@ -30,7 +31,7 @@ def arrivals(view: ClusterView) -> Arrivals:
         if host.leaving:
             found.successors[host.name] = host.name
         elif view.joined(host):
-            if host.facts is not None and not host.activities and not view.has_ready_node(host):
+            if not view.has_ready_node(host) and _may_be_starting(host):
                 found.starting.append(host.name)
         # Until it answers, nothing shows that it could join, so no host makes room for it.
         elif host.facts is not None and (former := by_machine.get(host.facts.machine_id) or by_address.get(host.wanted_ip)):
@@ -38,6 +39,12 @@ def arrivals(view: ClusterView) -> Arrivals:
         else:
             found.joining.append(host.name)
     return found
+
+
+def _may_be_starting(host: HostView) -> bool:
+    """Return True unless the host is dead or busy otherwise. A script, a repair or a reboot is how people get a new Node Ready."""
+    may_be_alive = host.facts is not None or host.unreachable_for < BOOT_TIME
+    return may_be_alive and host.activities <= {Activity.UPDATE, Activity.REPAIR}
 
 
 def makes_room(view: ClusterView, host: HostView) -> bool:

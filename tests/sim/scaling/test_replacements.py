@@ -99,6 +99,31 @@ def test_hosts_are_exchanged_in_the_edit_of_an_upgrade(hosts):
     simulate(cluster("m1", "w1", "w2"), scenario)
 
 
+def test_a_control_plane_host_that_becomes_a_worker_is_upgraded_before_its_successor_joins():
+    async def scenario(sim):
+        await sim.settled()
+        await sim.apply(specs.upgraded(cluster("m1", "w1", "w2", roles={"m1": ["worker"], "w1": ["control-plane"]})), 2000)
+
+    simulate(cluster("m1", "w1", "w2"), scenario)
+
+
+@table("roles", {"dropped": {}, "promoted": {"w1": ["control-plane"]}})
+def test_a_worker_learns_of_a_new_api_server_while_a_pdb_keeps_it_from_being(roles):
+    async def scenario(sim):
+        await sim.settled()
+        sim.kube.blocked_evictions["w1"] = "a PDB"
+        sim.work()
+        sim.submit(cluster("m2", "w2", *roles, roles=roles, rollout={"maxUnavailable": 2}))
+        await sim.until(lambda _: "m2" in sim.voters(), 600)
+        await asyncio.sleep(300)
+        assert sim.kube.nodes["w1"].ready
+        assert "load-balancer" in sim.work()["w1"]
+        sim.kube.blocked_evictions.clear()
+        await sim.settled(900)
+
+    simulate(cluster("m1", "w1", "w2"), scenario)
+
+
 def test_quick_commits_that_each_rename_a_control_plane_host_need_an_approval():
     async def scenario(sim):
         await sim.settled()

@@ -32,6 +32,7 @@ def cordoned(name):
 
 
 CLOSED = verdict("a volume", unhealthy=True)
+PARKED = [removed("w2"), cordoned("w2"), entry("w2", drained=MAINTENANCE)]
 BY_HAND = node("w1", unschedulable=True)
 
 
@@ -69,6 +70,8 @@ def test_a_drain_waits_for_the_gates_until_it_has_begun(situation, kind):
         "that has ended": ([in_maintenance("w2"), cordoned("w2"), entry("w2", drained=MAINTENANCE)], None),
         "it has yet to return from maintenance": (entry("w2", drained=MAINTENANCE), "w2 to be updated"),
         "it is being removed": ([removed("w2"), cordoned("w2")], "w2 to leave"),
+        "it was dropped in its maintenance": (PARKED, "w2 to leave"),
+        "and awaits a new host, which may need this update": ([PARKED, unclaimed("m3")], None),
         "its removal has not begun": (removed("w2"), None),
         "it was lost in its removal": ([removed("w2"), cordoned("w2"), unreachable("w2")], None),
         "its Node is deleted": ([removed("w2"), no_node("w2")], None),

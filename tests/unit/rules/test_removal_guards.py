@@ -10,6 +10,7 @@ from sealcluster.rules.names import digest_of
 from sealcluster.rules.removal_guards import Guard, clients_guard, outdated_until_replaced, quorum_guard, reason_to_stay, replacement_guard
 from tables import table
 from unit.core import views
+from unit.core.drain_situations import emptied, sick
 from unit.core.situations import (
     ADOPTED,
     INSTALLED,
@@ -107,6 +108,12 @@ NO_BALANCERS = spec(endpoint={"loadBalancer": "External"})
         "it has the former backends": (ANSWERS, True),
         "it has the new ones, and does not answer": (new_backends, True),
         "it has switched": ([new_backends, ANSWERS], False),
+        "the worker is to leave too": (removed("w1"), True),
+        "and has the new backends": ([removed("w1"), new_backends], False),
+        "and is drained": (emptied("w1"), False),
+        "and is not Ready": ([removed("w1"), sick("w1")], False),
+        "and was never converted": ([removed("w1"), entry("w1", foreign=True)], False),
+        "and is another machine by now": ([removed("w1"), facts("w1", machine_id="other")], False),
         "the worker is in maintenance": (in_maintenance("w1"), False),
         "it has not joined": (not_joined("w1"), False),
         "the load balancer is external": (NO_BALANCERS, False),

@@ -33,7 +33,7 @@ async def upgrade(context: Context, view: ClusterView, host: HostView, image: Im
         # Only flags that the running version has too: until the upgrade, a host may still join with it.
         minor = version_numbers(view.running_version)[1]
         await executor.workload.change_kubeadm_configuration(lambda stored: with_shutdown_flags(stored, minor))
-    role = "control-plane" if host.is_control_plane else "worker"
+    role = "control-plane" if host.was_control_plane else "worker"
     rootfs = paths.rootfs(view.name)
     op = KubeadmUpgrade(rootfs, version, host.name, role, first=first, parts=parts, patches=patches(view, host))
     op = replace(op, settings_follow=host.name in view.updates.unconfigured)
@@ -45,7 +45,7 @@ def _is_first_control_plane(view: ClusterView, host: HostView, version: str) -> 
 
     Hosts that were rolled back since do not count.
     """
-    if not host.is_control_plane:
+    if not host.was_control_plane:
         return False
     others = (other for other in view.joined_control_plane if other.name != host.name)
     upgraded = (other for other in others if other.done(UPGRADE_JOB, upgrade_digest(view, other, version)))

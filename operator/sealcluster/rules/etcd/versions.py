@@ -67,7 +67,7 @@ def image_of_new_member(view: ClusterView, host: HostView) -> str:
     than kubeadm's, because the rootfs image has that one too. A cluster that began without the patch goes on without it.
     """
     minor = LAST_WITH_ETCD.get(version_numbers(view.version)[:2])
-    if minor is None or not host.is_control_plane:
+    if minor is None or not host.was_control_plane:
         return ""
     late_patch = LATE_PATCH[minor]
     if view.initialized and all(running_etcd(member) < late_patch for member in view.joined_control_plane):

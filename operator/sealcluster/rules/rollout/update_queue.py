@@ -58,7 +58,7 @@ class UpdateQueue:
             self.waiting = [host for host in waiting if spec_changed(view, host) or drain_of(view, host).has_planned_cordon]
 
         self._queue = sorted((*self.waiting, *replaced), key=self._position)
-        self._control_plane_left = [host.name for host in (*begun, *self._queue) if host.is_control_plane]
+        self._control_plane_left = [host.name for host in (*begun, *self._queue) if host.was_control_plane]
         self._updating = [host.name for host in begun]
         """Hosts whose update has begun or begins in this pass."""
 
@@ -87,7 +87,7 @@ class UpdateQueue:
 
     def _comes_later(self, host: HostView) -> bool:
         """Return True if the host waits for the update or the maintenance of a control-plane host, which needs its slot."""
-        if self._control_plane_left and not host.is_control_plane:
+        if self._control_plane_left and not host.was_control_plane:
             return True
         return not host.leaving and self._wait_for_end_of_maintenance(host) is not None
 
@@ -153,7 +153,7 @@ class UpdateQueue:
             node = self._view.node(other)
             if not other.set_aside or node is None:
                 continue
-            if host.is_control_plane or version_numbers(node.version)[:2] < wanted:
+            if host.was_control_plane or version_numbers(node.version)[:2] < wanted:
                 return waits.maintenance(other.name)
         return None
 
@@ -175,7 +175,7 @@ class UpdateQueue:
         """
         if not self._control_plane_left:
             return None
-        needs_control_plane = host.is_control_plane or host.name in self._view.updates.outdated
+        needs_control_plane = host.was_control_plane or host.name in self._view.updates.outdated
         if not needs_control_plane and _may_be_cured(self._view, host):  # the control plane waits for its Node
             return None
         if self._updating:
@@ -331,7 +331,7 @@ def _reason_to_await_upgrade_checks(view: ClusterView) -> Wait | None:
 
 def reason_not_to_update(view: ClusterView, host: HostView) -> Wait | None:
     """Return what the update or the reboot of a control-plane host waits for apart from its turn, or None."""
-    if not host.is_control_plane:
+    if not host.was_control_plane:
         return None
     checks = (
         _wait_for_hosts_file,
@@ -385,7 +385,7 @@ def update_order(view: ClusterView, host: HostView) -> UpdateOrder:
     image = next_intermediate(view, host)
     unfinished = earlier_update_failed(view, host) or drain_of(view, host).has_planned_cordon
     return (
-        not host.is_control_plane,
+        not host.was_control_plane,
         image is None,
         version_numbers(image.version) if image else (),
         not needed_patch(view, host),
