@@ -439,7 +439,10 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
     if op.parts:
         await pull_images(run, PullImages(op.root, op.version, op.role))
     elif op.role == "control-plane" and (lacking := [n for n in ("kube-apiserver", "etcd") if f"{n}:{op.version}" not in machine.images]):
-        raise Failed(1, f"[ERROR ImagePull]: failed to pull {lacking[0]}:{op.version}")
+        # kubeadm pulls what is missing. We may rely on that only for images that the host has lost since our own pull.
+        if f"{lacking[0]}:{op.version}" not in machine.image_digests:
+            raise Failed(1, f"[ERROR ImagePull]: failed to pull {lacking[0]}:{op.version}")
+        await pull_images(run, PullImages(op.root, op.version, op.role))
     if op.first:
         check_stored_settings(run, kube.settings or kube.first_settings, op.version)
         _check_versions(run, kube, op.version)
