@@ -76,6 +76,7 @@ from sealcluster.rules.etcd.restore_checks import (
     lost_host_problems,
     lost_quorum_problems,
     obstacle,
+    reason_to_await_join,
     reason_to_await_kubelets,
     restore_from_outside,
     second_cluster_problems,
@@ -228,9 +229,9 @@ def _reason_not_to_begin(view: ClusterView, request: str) -> Wait | None:
             return waits.for_step(f"{host.name} to get the present keys", REPLACE_AUTHORITIES, host.name)
     if any(action.phase == ETCD_RESTORE and action.type in (RETURN, RESTORE) for action in view.running.values()):
         return waits.for_time("the data of the running restore to be in place")
-    if earlier_version(view, request):
-        return reason_to_await_kubelets(view)
-    return None
+    if wait := reason_to_await_join(view):
+        return wait
+    return reason_to_await_kubelets(view) if earlier_version(view, request) else None
 
 
 def _images_are_being_pulled(view: ClusterView) -> bool:

@@ -12,7 +12,7 @@ from sealcluster.core.data_identity import DataLoss
 from sealcluster.core.facts import Snapshot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images import version_numbers
-from sealcluster.core.journal_steps import INIT_SCRIPT
+from sealcluster.core.journal_steps import INIT_SCRIPT, JOIN_JOB
 from sealcluster.core.plan import Problem
 from sealcluster.core.quorum import foreign_members, members_of_other_etcd
 from sealcluster.core.requests import refusal_of, unused_value
@@ -36,7 +36,7 @@ from sealcluster.rules.etcd.restore import (
 )
 from sealcluster.rules.host_removal import acknowledged, acknowledgement, new_host_key, out_of_reach, replaced
 from sealcluster.rules.kubernetes_versions import reason_not_to_roll_back
-from sealcluster.rules.names import ETCD_RESTORE
+from sealcluster.rules.names import ETCD_RESTORE, running_job
 
 RESTART_SECONDS = 120.0
 """The time that an API server gets to answer again after the update of its host."""
@@ -219,6 +219,12 @@ def earlier_version(view: ClusterView, request: str) -> str | None:
     if not wanted or snapshot is None:
         return None
     return wanted if snapshot.version == wanted else None
+
+
+def reason_to_await_join(view: ClusterView) -> Wait | None:
+    """Return the wait for a control-plane host whose join is running. A restore would not stop the member that the join starts."""
+    joining = (host for host in control_plane_on_record(view) if running_job(host, JOIN_JOB))
+    return next((waits.etcd_change(host.name) for host in joining), None)
 
 
 def reason_to_await_kubelets(view: ClusterView) -> Wait | None:

@@ -5,15 +5,17 @@ from unittest.mock import ANY
 from sealcluster.api import RESTORE_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.data_identity import DataLoss
-from sealcluster.core.journal_steps import INIT_SCRIPT
+from sealcluster.core.journal_steps import INIT_SCRIPT, JOIN_JOB
 from sealcluster.core.plan import Action, ActionType, Problem, Stops
 from sealcluster.core.state import Refusal
+from sealcluster.rules import waits
 from sealcluster.rules.etcd.restore_checks import (
     Obstacle,
     leaving_source_problems,
     lost_host_problems,
     lost_quorum_problems,
     obstacle,
+    reason_to_await_join,
     reason_to_await_kubelets,
     remedy_for_damage,
     second_cluster_problems,
@@ -43,6 +45,7 @@ from unit.core.situations import (
     given_up,
     host,
     image,
+    job,
     member_list,
     node,
     not_joined,
@@ -254,3 +257,16 @@ def test_the_newest_intact_data_are_proposed(situation, source):
 @table("value", {"an unknown host": "m9/100", "only a host": "m1", "only the separator": "/"})
 def test_a_request_that_names_no_snapshot_is_refused(value):
     assert obstacle(cluster(SNAPSHOT), value) == Obstacle("there is no such snapshot")
+
+
+@table(
+    "change, wait",
+    {
+        "a control-plane host is joining": (job("m2", JOIN_JOB), waits.etcd_change("m2")),
+        "a worker is joining": (job("w1", JOIN_JOB), None),
+        "the join was interrupted": (job("m2", JOIN_JOB, "interrupted"), None),
+        "another job runs": (job("m2", INIT_SCRIPT), None),
+    },
+)
+def test_a_restore_waits_for_a_join_that_starts_a_member(change, wait):
+    assert reason_to_await_join(cluster(change)) == wait
