@@ -40,7 +40,7 @@ def lost_patches(view: ClusterView) -> Iterator[str]:
     running = records[wanted.name].runtime_patches
     for name, version in runtime_patches(wanted.ref, recipe_of(wanted), running).items():
         if version_numbers(patches_of(wanted).get(name, "")) < version_numbers(version):
-            yield f"this update replaces {name} {version} with an older release: to keep it, set minimumVersions.{name} in spec.images"
+            yield f"this rollout replaces {name} {version} with an older release: to keep it, set minimumVersions.{name} in spec.images"
 
 
 def _runs_those_of_image(view: ClusterView, host: HostView) -> bool:

@@ -23,12 +23,13 @@ from simulator.simulation import released
 LOG = "/var/log/scripts"
 GPU = {"gpu": "yes"}
 REBOOT = f"touch {REBOOT_REQUEST}"
+USER_DATA = {"name": "disk", "hostSelector": GPU, "script": f"#cloud-config\necho disk >> {LOG}"}
 FROM_SECRET = {"name": "licence", "hostSelector": GPU, "scriptFrom": {"secretKeyRef": {"name": "licence", "key": "script"}}}
 
 
 def script(name, *commands, selector=GPU, **more):
     selection = {"hostSelector": selector} if selector else {}
-    return {"name": name, **selection, "script": "\n".join((*commands, f"echo {name} >> {LOG}")), **more}
+    return {"name": name, **selection, "script": "\n".join(("set -e", *commands, f"echo {name} >> {LOG}")), **more}
 
 
 def cluster(*scripts, hosts="m1 w1 w2", gpus="w1 w3", **more):
@@ -431,7 +432,7 @@ def test_a_text_that_cannot_work_drains_no_host_and_holds_a_new_one():
     async def scenario(sim):
         await sim.settled()
         seen = drains(sim)
-        sim.submit(cluster(script("disk", "#cloud-config"), hosts="m1 w1 w2 w3"))
+        sim.submit(cluster(USER_DATA, hosts="m1 w1 w2 w3"))
         await asyncio.sleep(120)
         assert {p.host for p in sim.last.problems if "the host script disk is user data" in p.message} == {"w1", "w3"}
         assert (sim.last.blocked, seen, sim.work()["w3"]) == (True, [], ["claim"])
@@ -448,7 +449,7 @@ def test_such_a_text_that_an_earlier_release_has_run_only_gets_a_warning(monkeyp
         await sim.assert_new_operator_is_idle()
         assert any("the host script disk is user data" in text for text in warnings(sim.last.view))
 
-    simulate(cluster(script("disk", "#cloud-config"), hosts="m1 w1"), scenario)
+    simulate(cluster(USER_DATA, hosts="m1 w1"), scenario)
 
 
 def test_a_task_from_windows_runs_with_unix_line_breaks_and_keeps_its_digest():

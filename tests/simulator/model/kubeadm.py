@@ -420,6 +420,15 @@ def try_promote(kube: ModelKube, member: Member) -> bool:
     return True
 
 
+async def _pull_lost_images(run: Execution, op: KubeadmUpgrade) -> None:
+    """Pull what is missing, as kubeadm does. We may rely on that only for images that the host has lost since our own pull."""
+    lacking = {f"{name}:{op.version}" for name in ("kube-apiserver", "etcd")} - run.machine.images
+    if never_pulled := lacking - run.machine.image_digests.keys():
+        raise Failed(1, f"[ERROR ImagePull]: failed to pull {max(never_pulled)}")
+    if lacking:
+        await pull_images(run, PullImages(op.root, op.version, op.role))
+
+
 @simulates(KubeadmUpgrade, seconds=(10.0, 60.0))
 async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
     """``kubeadm upgrade apply`` or ``node``."""
@@ -438,11 +447,8 @@ async def upgrade(run: Execution, op: KubeadmUpgrade) -> None:
         machine.previous_manifests[before] = dict(machine.manifest_copies)
     if op.parts:
         await pull_images(run, PullImages(op.root, op.version, op.role))
-    elif op.role == "control-plane" and (lacking := [n for n in ("kube-apiserver", "etcd") if f"{n}:{op.version}" not in machine.images]):
-        # kubeadm pulls what is missing. We may rely on that only for images that the host has lost since our own pull.
-        if f"{lacking[0]}:{op.version}" not in machine.image_digests:
-            raise Failed(1, f"[ERROR ImagePull]: failed to pull {lacking[0]}:{op.version}")
-        await pull_images(run, PullImages(op.root, op.version, op.role))
+    elif op.role == "control-plane":
+        await _pull_lost_images(run, op)
     if op.first:
         check_stored_settings(run, kube.settings or kube.first_settings, op.version)
         _check_versions(run, kube, op.version)

@@ -138,10 +138,16 @@ def test_the_identity_of_a_host(situation, expected):
 
 
 @table(
-    "host, remedy", {"it has our installation": ({}, "write the former ID back"), "it is blank": ({"owner": None}, "acknowledge the loss")}
+    "host, remedy",
+    {
+        "it has our installation": ({}, "write the former ID back"),
+        "it is blank, and gets the offer for a reinstalled host elsewhere": ({"owner": None}, "correct it in spec.hosts"),
+        "it has another host's installation": ({"owner": Owner("other", "w9")}, "acknowledge its loss"),
+    },
 )
 def test_the_remedy_for_another_machine_id(host, remedy):
-    [failed] = [check for check in ask(checks_of, "w1", {"w1": host | {"machine_id": "other"}}) if not check.ok]
+    [failed] = [check for check in ask(checks_of, "w1", {"w1": host | {"machine_id": "other"}}) if check.id == "same-machine"]
+    assert not failed.ok
     assert remedy in failed.remedy
 
 
