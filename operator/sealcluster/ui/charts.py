@@ -15,7 +15,7 @@ from sealcluster.status.display import Tone
 
 QUIET = timedelta(minutes=30)
 """After this time without a step, another change begins."""
-COLORS = 43
+COLORS = 44
 """Colours of phases in the style sheet."""
 MIN_WIDTH = 0.6
 """Width of the shortest bar, in percent."""

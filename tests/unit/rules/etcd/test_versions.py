@@ -92,7 +92,7 @@ def test_an_upgrade_without_that_patch_is_refused(situation, needed):
         "the image has only an early patch": ([NOT_CREATED, brings("3.5.25-0", version=OLDER)], False),
         "the image has the next minor version": ([NOT_CREATED, brings("3.6.5-0", version=OLDER)], False),
         "the spec pins etcd": ([NOT_CREATED, PINNED], False),
-        "the host is a worker": ([NOT_CREATED, host_spec("m3", roles=["worker"])], False),
+        "the host is a worker": ([NOT_CREATED, host_spec("m3", roles=["worker"]), entry("m3", roles=("worker",))], False),
     },
 )
 def test_a_new_member_begins_with_the_late_patch(situation, gets_it):
