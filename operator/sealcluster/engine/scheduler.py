@@ -47,6 +47,7 @@ class Scheduler:
     resolve: Callable[[str, Progress], Awaitable[None]]
 
     def __post_init__(self) -> None:
+        self._cancelled: set[str] = set()
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self.running: dict[str, Action] = {}
         self.progress: dict[str, str] = {}
@@ -113,6 +114,9 @@ class Scheduler:
 
     async def finish(self, view: ClusterView, actions: Sequence[Action]) -> None:
         """Carry out these actions concurrently, after all others were stopped."""
+        # The job of a cancelled action may still run. Once it is observed, the action attaches to it.
+        if unsure := {action.host for action in actions if action.job and action.key in self._cancelled}:
+            await self.observer.observe_hosts(sorted(unsure))
         await asyncio.gather(*(self._apply(view, action) for action in actions))
 
     def _blocked_by_job(self, view: ClusterView, action: Action, ours: Sequence[Action]) -> bool:
@@ -187,6 +191,7 @@ class Scheduler:
 
     async def stop(self) -> None:
         """Cancel all actions. Jobs go on on their hosts, and the next engine finds them."""
+        self._cancelled = {action.key for action in self.running.values()}
         for task in self._tasks.values():
             task.cancel()
         await asyncio.gather(*self._tasks.values(), return_exceptions=True)
