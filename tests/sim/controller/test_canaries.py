@@ -68,7 +68,7 @@ def quoted_by(monkeypatch):
                 patch.setattr(helm, "_rendered", failing("cannot parse the template"))
                 plane.start()
                 await until("503 Service Unavailable: it said")
-                await until("permission denied: it said")
+                await until("offered): it said")
                 plane.model.machine("w1").login.password = echoes.WORDS["password"]
                 await until("cannot parse the template: it said")
             with monkeypatch.context() as patch:

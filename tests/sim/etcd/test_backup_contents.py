@@ -51,7 +51,8 @@ def test_backups_go_on_after_etcd_went_back_to_a_lower_revision():
         folder[ahead.name] = ahead, files
         await asyncio.sleep(20 * MINUTE)
         backup, _ = newest(sim)
-        assert (backup.series, backup.revision, len(folder)) == (1, sim.machine("m1").snapshots[0].revision, 1)
+        assert (backup.series, backup.revision) == (1, sim.machine("m1").snapshots[0].revision)
+        assert set(folder) == {backup.name, ahead.name}, "the last backup from before a step back stays"
 
     simulate(backed_up("m1", keep=1), scenario)
 
