@@ -367,7 +367,7 @@ def test_progress_names_a_failure_with_its_remedy_at_once(managed, manager):
     done = cluster.change(lambda spec: spec["hosts"].append({**WORKER, "address": "10.0.0.99"}), "3m")
     *progress, timeout, _remedy = done.err.splitlines()
     failure = next(number for number, line in enumerate(progress) if line.startswith("HostUnreachable: "))
-    assert progress[failure + 1].startswith("  remedy: check the machine"), done.err
+    assert progress[failure + 1].startswith("  remedy: check that the host is up"), done.err
     assert (done.code, "timed out" in timeout) == (1, True), done.err
 
 

@@ -161,7 +161,7 @@ def _check_unique_installations(view: ClusterView) -> Iterator[Check]:
 
 
 def _original_of(view: ClusterView, host: HostView) -> str | None:
-    """Return the name of the other host as which this machine is claimed. None if there is none, or it is leaving."""
+    """Return the name of the other host as which this machine is claimed. None if there is none, or it makes room."""
     if host.facts is None or host.spec is None:
         return None
     owner = host.facts.owner
@@ -170,10 +170,12 @@ def _original_of(view: ClusterView, host: HostView) -> str | None:
     if view.is_copy_of_released(host):
         return owner.name
     other = view.hosts.get(owner.name)
-    if other is None or other.name == host.name:
+    if other is None or other.entry is None or other.name == host.name:
         return None
-    stays = other.entry is not None and other.spec is not None and not other.leaving
-    return other.name if stays else None
+    stays = other.spec is not None and not other.leaving
+    # A dropped host waits for another machine to join, which its clone never does.
+    awaits_clone = other.entry.machine_id != host.facts.machine_id and not other.entry.has_begun_to_leave
+    return other.name if stays or awaits_clone else None
 
 
 def _check_unique_node_addresses(observed: Observed) -> Iterator[Check]:

@@ -125,7 +125,8 @@ RELEASED = {"w1": None, "state": {"released": ("w1",)}}
     "situation, expected",
     {
         "a clone of a host": ({"w2": CLONE}, ["w2 installation-unique"]),
-        "the host was renamed": ({"w2": CLONE, "w1": REMOVED}, []),
+        "the host was renamed": ({"w2": CLONE | {"machine_id": "id-w1"}, "w1": REMOVED}, []),
+        "a clone is to replace its original": ({"w2": CLONE, "w1": REMOVED}, ["w2 installation-unique"]),
         "its removal has begun": ({"w2": CLONE, "w1": {"entry": {"leaving": True}}}, []),
         "a clone of a released host": (RELEASED | {"w2": CLONE | {"addresses": frozenset({"10.0.1.1"})}}, ["w2 installation-unique"]),
         "the released host itself": (RELEASED | {"w2": CLONE}, []),
