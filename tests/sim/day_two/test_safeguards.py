@@ -14,6 +14,8 @@ class Safeguard(NamedTuple):
     """What switches it off, by the name below `sealcluster`."""
     scenario: str
     violation: str
+    hidden_by: tuple[str, ...] = ()
+    """Other guards that would stop the scenario too. They return None in both runs, so that this one decides."""
 
 
 def nothing(*_arguments, **_more):
@@ -33,6 +35,7 @@ SAFEGUARDS = {
         {"core.quorum._majority": lambda _voters: 1},
         "3+0 plain outside-operator 1 bmcs,power-loss,power-cycle",
         "costs etcd its quorum",
+        hidden_by=("rules.drains.Budget.reason_to_wait",),
     ),
     "control-plane hosts stop one at a time": Safeguard(
         {
@@ -95,7 +98,7 @@ SAFEGUARDS = {
     "old records are held": Safeguard(
         {"engine.records_guard.RecordsGuard.review": no_review},
         "1+1 plain outside-operator 3 add-host,rotate-authorities,old-records",
-        "the kubelet on w1 refuses the API server on m1",
+        "the API server on m1 refuses the kubelet on w1",
     ),
     "a removal waits for its approval": Safeguard(
         {"engine.admission.unapproved_removal": nothing},
@@ -143,7 +146,9 @@ SAFEGUARDS = {
 @pytest.mark.thorough
 @pytest.mark.parametrize("name", SAFEGUARDS)
 def test_a_scenario_fails_only_without_the_safeguard(monkeypatch, name):
-    patches, line, violation = SAFEGUARDS[name]
+    patches, line, violation, hidden_by = SAFEGUARDS[name]
+    for target in hidden_by:
+        monkeypatch.setattr(f"sealcluster.{target}", nothing)
     assert run(Scenario.parse(line)).problems == []
     for target, replacement in patches.items():
         monkeypatch.setattr(f"sealcluster.{target}", replacement)
