@@ -54,7 +54,7 @@ class ClaimHosts(Phase):
             if _is_claimed(view, host):
                 done += 1
                 if host.entry != current_entry(view, host):
-                    actions.append(Action(self.name, UPDATE, host.name, why="how to reach or clean it has changed"))
+                    actions.append(Action(self.name, UPDATE, host.name, why="its record is out of date"))
                 continue
             if host.name in refused:
                 continue

@@ -8,6 +8,7 @@ from sealcluster.core.state import InventoryEntry, StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.environment import host_env
 from sealcluster.rules.host_scripts import host_scripts
+from sealcluster.rules.replacements import is_replacing
 
 
 def new_entry(view: ClusterView, host: HostView) -> InventoryEntry:
@@ -15,6 +16,7 @@ def new_entry(view: ClusterView, host: HostView) -> InventoryEntry:
     assert host.facts is not None
     preparing = bool(host_scripts(view, host)) and not host.has_begun_to_join
     identity = InventoryEntry(host.name, "", 0, (), host.facts.machine_id, host.host_key, preparing=preparing)
+    identity = replace(identity, replacing=is_replacing(view, host))
     if known := host.entry or view.state.first_keys.get(host.name):
         identity = replace(identity, replaced_keys=known.replaced_keys)
     return _by_spec(view, host, identity)
@@ -23,10 +25,11 @@ def new_entry(view: ClusterView, host: HostView) -> InventoryEntry:
 def current_entry(view: ClusterView, host: HostView) -> InventoryEntry:
     """Return the host's entry, updated from the present spec. Its machine ID and host key stay."""
     assert host.entry is not None
+    entry = replace(host.entry, replacing=is_replacing(view, host))
     follows_spec = view.images_for(host) and not host.set_aside and not view.restoring
     if follows_spec:
-        return _by_spec(view, host, host.entry)
-    return _with_access(view, host, host.entry)  # it is cleaned by the images that it still runs
+        return _by_spec(view, host, entry)
+    return _with_access(view, host, entry)  # it is cleaned by the images that it still runs
 
 
 def _by_spec(view: ClusterView, host: HostView, entry: InventoryEntry) -> InventoryEntry:

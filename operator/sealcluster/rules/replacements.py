@@ -3,7 +3,7 @@
 from typing import NamedTuple
 
 from sealcluster.core.activities import Activity
-from sealcluster.core.host_view import BOOT_TIME, HostView
+from sealcluster.core.host_view import HostView
 from sealcluster.core.reuse import reusable
 from sealcluster.core.view import ClusterView
 
@@ -14,7 +14,7 @@ class Arrivals(NamedTuple):
     joining: list[str]
     """They can join while all others stay."""
     starting: list[str]
-    """They have joined, and their Nodes are not Ready. No record tells whether they ever were."""
+    """They have joined to replace others, and their Nodes were never Ready. Other hosts that are down only count against the budget."""
     successors: dict[str, str]
     """By leaving host: the host that can join only once that has left."""
 
@@ -31,7 +31,7 @@ def arrivals(view: ClusterView) -> Arrivals:
         if host.leaving:
             found.successors[host.name] = host.name
         elif view.joined(host):
-            if not view.has_ready_node(host) and _may_be_starting(host):
+            if is_replacing(view, host) and _may_be_starting(host):
                 found.starting.append(host.name)
         # Until it answers, nothing shows that it could join, so no host makes room for it.
         elif host.facts is not None and (former := by_machine.get(host.facts.machine_id) or by_address.get(host.wanted_ip)):
@@ -41,10 +41,17 @@ def arrivals(view: ClusterView) -> Arrivals:
     return found
 
 
+def is_replacing(view: ClusterView, host: HostView) -> bool:
+    """Return True from when others are to leave while this host has yet to join, until its Node is Ready for the first time."""
+    is_on_record = host.entry is not None and host.entry.replacing
+    if view.joined(host):
+        return is_on_record and not view.has_ready_node(host)
+    return is_on_record or (view.initialized and bool(view.leaving))
+
+
 def _may_be_starting(host: HostView) -> bool:
-    """Return True unless the host is dead or busy otherwise. A script, a repair or a reboot is how people get a new Node Ready."""
-    may_be_alive = host.facts is not None or host.unreachable_for < BOOT_TIME
-    return may_be_alive and host.activities <= {Activity.UPDATE, Activity.REPAIR}
+    """Return True unless the host is busy otherwise. A script, a repair or a reboot is how people get a new Node Ready."""
+    return host.activities <= {Activity.UPDATE, Activity.REPAIR}
 
 
 def makes_room(view: ClusterView, host: HostView) -> bool:

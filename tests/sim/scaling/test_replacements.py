@@ -78,6 +78,26 @@ def test_the_old_workers_keep_their_control_plane_while_a_new_one_refuses_the_lo
     simulate(cluster("m1", "w1", "w2"), scenario)
 
 
+def test_a_worker_stays_for_a_replacement_that_dies_before_it_is_ready_although_the_budget_has_room():
+    rollout = {"maxUnavailable": 2}
+
+    async def scenario(sim):
+        await sim.settled()
+        sim.submit(cluster("m1", "w2", rollout=rollout))
+        for _ in range(6000):
+            if "w2" in sim.kube.nodes:
+                break
+            await asyncio.sleep(0.1)
+        sim.model.power_off(sim.machine("w2"))
+        await asyncio.sleep(1800)
+        assert waits(sim) == {"w1": "node w2 to be Ready"}
+        sim.model.power_on(sim.machine("w2"))
+        await sim.settled()
+        assert not sim.last.view.state.inventory["w2"].replacing
+
+    simulate(cluster("m1", "w1", rollout=rollout), scenario)
+
+
 def test_a_lost_worker_does_not_wait_for_its_replacement():
     async def scenario(sim):
         await sim.settled()

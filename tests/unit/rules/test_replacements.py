@@ -1,5 +1,6 @@
 """A healthy host leaves after the new hosts are Ready, unless they need it to go first."""
 
+from sealcluster.rules.inventory import current_entry, new_entry
 from sealcluster.rules.removal_guards import replacement_guard
 from tables import table
 from unit.core.drain_situations import begun, cordoned, drained, renamed, sick
@@ -11,6 +12,7 @@ from unit.core.situations import (
     host_spec,
     in_maintenance,
     node,
+    not_joined,
     on,
     outdated,
     removed,
@@ -20,7 +22,8 @@ from unit.core.situations import (
 )
 
 SWAP = [removed("w1"), unclaimed("w2")]
-STARTS = [removed("w1"), node("w2", ready=False)]
+DOWN = [removed("w1"), node("w2", ready=False)]
+STARTS = [DOWN, entry("w2", replacing=True)]
 RENAME = renamed("w1", "w2")
 PROMOTED = host_spec("w2", roles=["control-plane"])
 
@@ -39,9 +42,11 @@ PROMOTED = host_spec("w2", roles=["control-plane"])
         "it is NotReady for a moment": ("w1", [SWAP, node("w1", ready=False)], "w2 to join"),
         "the new Node is not Ready": ("w1", STARTS, "node w2 to be Ready"),
         "no Node is": ("w1", [STARTS, node("w1", ready=False)], None),
-        "a dead host is left to the budget": ("w1", [STARTS, unreachable("w2", 900)], None),
-        "so is one that moves": ("w1", [STARTS, entry("w2", moved_from="10.0.9.9")], None),
-        "the new one is rebooted": ("w1", [STARTS, unreachable("w2", 899)], "node w2 to be Ready"),
+        "it is Ready, and its record does not say so yet": ("w1", [removed("w1"), entry("w2", replacing=True)], None),
+        "a host that was Ready before is left to the budget": ("w1", DOWN, None),
+        "also if it has just gone silent": ("w1", [DOWN, unreachable("w2", 60)], None),
+        "so is a new one that moves": ("w1", [STARTS, entry("w2", moved_from="10.0.9.9")], None),
+        "the new one has died": ("w1", [STARTS, unreachable("w2", 3600)], "node w2 to be Ready"),
         "it was not observed yet": ("w1", [STARTS, host("w2", facts=None)], "node w2 to be Ready"),
         "it gets a corrected script": ("w1", [STARTS, drained("w2")], "node w2 to be Ready"),
         "it is being repaired": ("w1", [STARTS, treatment("w2", boot_id="boot")], "node w2 to be Ready"),
@@ -57,3 +62,30 @@ PROMOTED = host_spec("w2", roles=["control-plane"])
 def test_what_a_leaving_host_waits_for(name, changes, wait):
     guard = replacement_guard(*on(name, changes))
     assert (guard and guard.wait) == wait
+
+
+@table(
+    "changes, replacing",
+    {
+        "nobody leaves": (unclaimed("w2"), False),
+        "another host leaves": (SWAP, True),
+        "no cluster yet": ([SWAP, NOT_CREATED], False),
+        "only its record was lost": ([DOWN, host("w2", entry=None)], False),
+    },
+)
+def test_which_new_host_is_recorded_as_a_replacement(changes, replacing):
+    assert new_entry(*on("w2", changes)).replacing is replacing
+
+
+@table(
+    "changes, replacing",
+    {
+        "another host is dropped before its join": ([removed("w1"), not_joined("w2")], True),
+        "the other one has gone before its join": ([not_joined("w2"), entry("w2", replacing=True)], True),
+        "its Node is not Ready yet": (STARTS, True),
+        "its Node is Ready": ([removed("w1"), entry("w2", replacing=True)], False),
+        "its Node was Ready before": (DOWN, False),
+    },
+)
+def test_how_long_a_host_is_on_record_as_a_replacement(changes, replacing):
+    assert current_entry(*on("w2", changes)).replacing is replacing
