@@ -26,6 +26,7 @@ from sealcluster.phases.etcd_snapshots import request_served
 from sealcluster.phases.keep_images import storing_images
 from sealcluster.phases.prune_registry import pruning
 from sealcluster.rules.etcd.snapshots import REQUESTED_JOB
+from sealcluster.rules.missing_data import needs_markers
 from sealcluster.status.report import Report
 from simulator import clock, invariants, rotation, specs
 from simulator.effects import SIDES, Crash, CrashAt
@@ -303,12 +304,13 @@ async def expect_no_changes(sim: Simulation, outcome: Outcome) -> None:
     """Replace the operator. The new one may save its fencing number, and must change nothing else."""
 
     def is_finished(report: Report) -> bool:
-        return not tends_registry(report) and backups_finished(report.view)
+        awaits_markers = any(needs_markers(report.view, host) for host in report.view.desired)
+        return not tends_registry(report) and not awaits_markers and backups_finished(report.view)
 
     if (last := sim.operators[-1].last) is not None and not is_finished(last):
         try:
             await sim.until(is_finished, PATIENCE)
-        except Crash:  # copies and backups go on after Ready, and so do the effects at which an operator can die
+        except Crash:  # copies, markers and backups go on after Ready, and so do the effects at which an operator can die
             await sim.run_until(lambda report: report.ready and is_finished(report), PATIENCE)
     await sim.operators[-1].kill()
     successor = sim.start()
