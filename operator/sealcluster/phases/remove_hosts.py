@@ -136,7 +136,7 @@ class RemoveHosts(Phase):
             rejoins, rejoin_problems = self._plan_rejoins(view, returning)
             actions += rejoins
             problems += rejoin_problems
-        actions += [Action(self.name, DISMISS, subject=host.name, why="its kubelet still reports") for host in refuted_hosts(view)[:1]]
+        actions += [Action(self.name, DISMISS, subject=host.name, why="the former machine still works") for host in refuted_hosts(view)[:1]]
         if settled_rejoins(view):
             actions.append(Action(self.name, FORGET_REJOINS, why="they have their Nodes", housekeeping=True))
         has_settled_claims = without_settled_claims(view, view.state).lost_claims != view.state.lost_claims

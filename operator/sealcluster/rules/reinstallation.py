@@ -66,7 +66,16 @@ def _is_refuted(view: ClusterView, host: HostView) -> bool:
 
 def refuted_hosts(view: ClusterView) -> list[HostView]:
     """Return the hosts whose confirmation was a mistake. If it stayed open, their kubelet's next outage would get them cleaned."""
-    return [host for host in confirmed_hosts(view) if _is_refuted(view, host)]
+    reporting = [host for host in confirmed_hosts(view) if _is_refuted(view, host)]
+    named = ((view.hosts.get(name), value) for name, value in acknowledgements(view.state, view.annotations))
+    return reporting + [host for host, value in named if host is not None and _answers_itself(view, host, value)]
+
+
+def _answers_itself(view: ClusterView, host: HostView, value: str) -> bool:
+    """Return True if this is a confirmation, and the machine that it gives up answers with a trusted key and is to stay."""
+    if host.facts is None or host.leaving or view.deleting:
+        return False
+    return value.startswith(f"{host.facts.machine_id}/")
 
 
 def with_confirmation(view: ClusterView, state: StateRecord, host: HostView) -> StateRecord:

@@ -81,6 +81,24 @@ def test_a_confirmation_does_nothing_to_a_host_that_still_works():
     simulate(cluster("m1", "w1"), scenario)
 
 
+def test_a_mistaken_confirmation_ends_once_the_new_key_is_listed():
+    async def scenario(sim):
+        await sim.settled()
+        machine, spec = sim.machine("w1"), sim.desired.spec
+        machine.change_host_key()
+        confirm(sim, offered(await sim.until(offered, 200)))
+        annotations = sim.desired.annotations
+        list_keys(sim, "m1", "w1")
+        await sim.apply(cluster("m1", "w1", ssh=STRICT), 200, annotations=annotations)
+        machine.units.sicken("kubelet", "a later fault", "a person", sim.model.now())
+        sim.submit(spec, annotations=annotations)
+        await asyncio.sleep(240)
+        assert sim.work() == {}
+        assert offered(sim.last).endswith("@again")
+
+    simulate(cluster("m1", "w1"), scenario)
+
+
 def test_a_key_that_changes_again_after_the_confirmation_gets_no_credentials():
     async def scenario(sim):
         await sim.settled()

@@ -146,3 +146,23 @@ def test_a_lost_host_that_would_be_awaited_again_must_leave_the_spec(changes, as
 def test_a_working_host_refutes_its_confirmation(changes, names):
     view = s.cluster(confirmed("w1"), s.node("w1", stale=False), s.host("w1", unreachable_for=180), changes)
     assert s.names_of(rules.refuted_hosts(view)) == names
+
+
+@table(
+    "changes, names",
+    {
+        "with the confirmed key, which a person has listed": (s.host("w1", host_key=KEY), "w1"),
+        "with its own key again": (s.host("w1", host_key="ssh-ed25519 BBBB"), "w1"),
+        "while its kubelet is down": (s.node("w1", stale=True), "w1"),
+        "another machine answers": (TRUSTED, ""),
+        "it does not answer": (s.unreachable("w1"), ""),
+        "it was not observed yet": (s.host("w1", facts=None), ""),
+        "the confirmation is for an earlier machine": (acknowledged(f"w1=earlier/{fingerprint(KEY)}"), ""),
+        "it is only acknowledged as lost": (acknowledged("w1=id-w1"), ""),
+        "it has left the spec": (s.removed("w1"), ""),
+        "the cluster is being deleted": (s.DELETING, ""),
+        "it is dismissed": (s.served(ACKNOWLEDGE_LOST_ANNOTATION, value("w1")), ""),
+    },
+)
+def test_a_former_machine_that_answers_refutes_its_confirmation(changes, names):
+    assert s.names_of(rules.refuted_hosts(s.cluster(acknowledged(value("w1")), changes))) == names
