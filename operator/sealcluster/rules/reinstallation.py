@@ -81,8 +81,11 @@ def _answers_itself(view: ClusterView, host: HostView, value: str) -> bool:
 def with_confirmation(view: ClusterView, state: StateRecord, host: HostView) -> StateRecord:
     """Return the record with the successor's key. A later command or operator goes on without the annotation."""
     assert host.entry is not None
-    replaced = (*host.entry.replaced_keys, *(host.refused_key.expected if host.refused_key else ()))
-    return with_losses_served(view, state, host.name).with_changed_host(host.name, next_host_key=new_host_key(host), replaced_keys=replaced)
+    key = new_host_key(host)
+    # Nothing is refused if known_hosts lists the new key beside the recorded one.
+    former = (*host.entry.replaced_keys, *(host.refused_key.expected if host.refused_key else ()), fingerprint(host.entry.host_key))
+    replaced = tuple(each for each in dict.fromkeys(former) if each not in ("", fingerprint(key)))
+    return with_losses_served(view, state, host.name).with_changed_host(host.name, next_host_key=key, replaced_keys=replaced)
 
 
 def with_ways_back(view: ClusterView, problems: list[Problem]) -> list[Problem]:

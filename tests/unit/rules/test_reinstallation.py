@@ -166,3 +166,28 @@ def test_a_working_host_refutes_its_confirmation(changes, names):
 )
 def test_a_former_machine_that_answers_refutes_its_confirmation(changes, names):
     assert s.names_of(rules.refuted_hosts(s.cluster(acknowledged(value("w1")), changes))) == names
+
+
+FORMER = "ssh-ed25519 BBBB"
+
+
+@table(
+    "changes, replaced",
+    {
+        "known_hosts lists another one": (new_key("w1"), ("former", fingerprint(FORMER))),
+        "the recorded one was expected": (
+            [new_key("w1"), s.host("w1", refused_key=RefusedKey(KEY, (fingerprint(FORMER),)))],
+            (fingerprint(FORMER),),
+        ),
+        "the new one is listed beside it": (TRUSTED, (fingerprint(FORMER),)),
+        "the new system has kept the key": ([TRUSTED, s.entry("w1", host_key=KEY)], ()),
+        "none is recorded": ([TRUSTED, s.entry("w1", host_key="")], ()),
+        "an earlier key is confirmed again": (
+            [TRUSTED, s.entry("w1", replaced_keys=("first", fingerprint(KEY)))],
+            ("first", fingerprint(FORMER)),
+        ),
+    },
+)
+def test_the_former_keys_no_longer_count_after_a_confirmation(changes, replaced):
+    view, host = s.on("w1", s.entry("w1", host_key=FORMER), s.facts("w1", owner=None), changes)
+    assert rules.with_confirmation(view, view.state, host).inventory["w1"].replaced_keys == replaced
