@@ -28,7 +28,9 @@ _CONTENT = {
 def volume_directories(spec: SealClusterSpec) -> tuple[str, ...]:
     """Return the directories that the spec gives the built-in storage class. Hosts know its default."""
     paths = (image.values.get("path") for image in spec.images if image.values and str(image.ref).partition(":")[0] == "local-path")
-    return tuple(posixpath.normpath(path) for path in paths if isinstance(path, str) and path.isprintable())
+    directories = (posixpath.normpath(path) for path in paths if isinstance(path, str) and path.isprintable())
+    # The host's record cannot hold a space at the end of a line, and one such directory would fail the marking of all.
+    return tuple(directory for directory in directories if not directory.endswith(" "))
 
 
 def needs_markers(view: ClusterView, host: HostView) -> bool:

@@ -145,7 +145,14 @@ def test_the_way_without_the_data_names_what_it_gives_up(changes, way):
     assert rules.way_without_data(*on("m1", changes)) == way
 
 
-@table("ref, directories", {"the built-in class": ("local-path:v0.0.37", ("/srv/volumes",)), "another image": ("example.com/db:v1", ())})
-def test_the_spec_names_the_directory_of_volumes(ref, directories):
-    view = s.cluster(s.spec(images=[{"name": "storage", "ref": ref, "values": {"path": "/srv/volumes/"}}]))
+@table(
+    "ref, path, directories",
+    {
+        "the built-in class": ("local-path:v0.0.37", "/srv/my volumes/", ("/srv/my volumes",)),
+        "another image": ("example.com/db:v1", "/srv/volumes", ()),
+        "a space at the end": ("local-path:v0.0.37", "/srv/volumes /", ()),
+    },
+)
+def test_the_spec_names_the_directory_of_volumes(ref, path, directories):
+    view = s.cluster(s.spec(images=[{"name": "storage", "ref": ref, "values": {"path": path}}]))
     assert rules.volume_directories(view.spec) == directories
