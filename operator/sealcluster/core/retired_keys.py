@@ -14,7 +14,7 @@ from sealcluster.core.state import StateRecord
 _LENGTH = 16
 
 
-def fingerprint(pem: str) -> str:
+def pem_fingerprint(pem: str) -> str:
     """Return the digest that an observation shows of a file with this certificate or key."""
     return hashlib.sha256(f"{pem.strip()}\n".encode()).hexdigest()
 
@@ -22,7 +22,7 @@ def fingerprint(pem: str) -> str:
 def fingerprints_of_authorities(pki: PKI) -> list[str]:
     """Return those of the certificates and keys of the CAs in use, and the digest by which journals name the kubelets' CA."""
     texts = (*in_use(pki.ca), *in_use(pki.etcd), *in_use(pki.proxy))
-    return [*map(fingerprint, texts), digest(in_use(pki.ca)[0])]
+    return [*map(pem_fingerprint, texts), digest(in_use(pki.ca)[0])]
 
 
 def with_retired(state: StateRecord, fingerprints: Iterable[str]) -> StateRecord:

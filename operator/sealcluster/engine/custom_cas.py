@@ -12,7 +12,7 @@ from sealcluster.core.custom_cas import CustomCAs
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.plan import Problem
 from sealcluster.core.ports import PKI, Certs
-from sealcluster.core.retired_keys import fingerprint, is_retired
+from sealcluster.core.retired_keys import is_retired, pem_fingerprint
 from sealcluster.core.state import StateRecord
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.pki.chains import to_pem
@@ -64,7 +64,8 @@ def _check_rotation(certs: Certs, state: StateRecord, pki: PKI, given: Mapping[s
         check_successor(name, pair, signing)
         if any(new.key_pem.decode() in keys for _, keys in stored):
             raise refusal(name, "it has the key of a CA that SealCluster has made for this cluster", NEXT_CA)
+        # Releases up to 0.3.0 recorded no fingerprints. Only the link of the present CA tells of their last rotation.
         if any(certs.succeeds(present, to_pem(new.chain[:1])) for present in stored):
             raise refusal(name, "the last rotation has retired it", NEXT_CA)
-        if is_retired(state, fingerprint(new.key_pem.decode())):
+        if is_retired(state, pem_fingerprint(new.key_pem.decode())):
             raise refusal(name, "a rotation has retired its key", NEXT_CA)

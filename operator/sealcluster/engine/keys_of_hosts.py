@@ -13,7 +13,7 @@ from sealcluster.core.authorities import Pair, certificates, keys
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.key_files import ENCRYPTION_FILE, IN_USE, SERVICE_ACCOUNT_FILES, SUCCESSORS, pair_in, registry_password_in
 from sealcluster.core.ports import PKI
-from sealcluster.core.retired_keys import fingerprint, is_retired
+from sealcluster.core.retired_keys import is_retired, pem_fingerprint
 from sealcluster.core.state import StateRecord
 from sealcluster.pki.encryption import check_encryption, encryption_keys, key_in_use, with_keys_of
 
@@ -32,9 +32,9 @@ def without_retired_keys(files: Files, state: StateRecord, pki: PKI, succeeds: S
     newest = successor if _ca_keys(successor) else pair_in(files, IN_USE["ca"])
     is_ours = set(_ca_keys(newest)) <= set(_ca_keys(pki.ca))
     is_predecessor = not is_ours and succeeds(pki.ca, certificates(newest)[0])
-    if is_predecessor or is_retired(state, fingerprint(newest[1])):
+    if is_predecessor or is_retired(state, pem_fingerprint(newest[1])):
         return {}
-    if is_retired(state, fingerprint(files.get(SERVICE_ACCOUNT_FILES[1], ""))):
+    if is_retired(state, pem_fingerprint(files.get(SERVICE_ACCOUNT_FILES[1], ""))):
         return {path: text for path, text in files.items() if path not in SERVICE_ACCOUNT_FILES}
     return files
 

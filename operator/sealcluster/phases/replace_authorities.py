@@ -27,7 +27,7 @@ from sealcluster.core.permits import CLUSTER_WORK, Input
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports import PKI
 from sealcluster.core.requests import retirement_value
-from sealcluster.core.retired_keys import fingerprint, fingerprints_of_authorities, with_retired
+from sealcluster.core.retired_keys import fingerprints_of_authorities, pem_fingerprint, with_retired
 from sealcluster.core.service_account_keys import Stage, signing_key, stage_of, with_successor_signing, without_former_key
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -279,7 +279,7 @@ class ReplaceAuthorities(Phase):
         elif action.type is RESUME:
             await rotation_start.resume(context, view, pki)
         elif action.type is SIGN:
-            await executor.update_state(lambda state: with_retired(state, [fingerprint(signing_key(pki.sa))]))
+            await executor.update_state(lambda state: with_retired(state, [pem_fingerprint(signing_key(pki.sa))]))
             await executor.replace_pki(replace(pki, sa=with_successor_signing(pki.sa)))
         elif action.type is LOAD:
             load = LoadServiceAccountKeys(service_account_files(pki))

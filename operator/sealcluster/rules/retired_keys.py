@@ -9,7 +9,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.key_files import SERVICE_ACCOUNT_FILES, SUCCESSORS
 from sealcluster.core.objects import short_list
 from sealcluster.core.requests import unused_value
-from sealcluster.core.retired_keys import fingerprint, is_retired
+from sealcluster.core.retired_keys import is_retired, pem_fingerprint
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.certificates import KUBELET_TRUST_JOB, authority_files, has_retired_file, hosts_with_old_authorities
 from sealcluster.rules.commands import request_command
@@ -43,7 +43,7 @@ def retired_key_warnings(view: ClusterView) -> Iterator[str]:
         return
     known = {digest(text) for text in certificates(view.pki.ca)}
     witnesses = [host.name for host in view.desired if _tells_of_later_ca(view, host, known)]
-    if witnesses or is_retired(view.state, fingerprint(in_use(view.pki.ca)[1])):
+    if witnesses or is_retired(view.state, pem_fingerprint(in_use(view.pki.ca)[1])):
         evidence = f"{short_list(witnesses)} had a later CA" if witnesses else "its CA was retired"
         value = unused_value(view.state, ROTATE_ALL_KEYS_ANNOTATION, "after-recovery")
         yield (

@@ -6,7 +6,7 @@ from sealcluster.core.authorities import without_former
 from sealcluster.core.facts import ManagedFile
 from sealcluster.core.key_files import SIGNING_FILES
 from sealcluster.core.ports import PKI
-from sealcluster.core.retired_keys import fingerprint, fingerprints_of_authorities, with_retired
+from sealcluster.core.retired_keys import fingerprints_of_authorities, pem_fingerprint, with_retired
 from sealcluster.core.service_account_keys import with_successor, with_successor_signing, without_former_key
 from sealcluster.rules.certificates import KUBELET_TRUST_JOB, authority_files, successor_digest
 from sealcluster.rules.names import digest_of
@@ -43,7 +43,7 @@ def everywhere(pki):
 
 
 def retired(pki):
-    return lambda view: replace(view, state=with_retired(view.state, [*fingerprints_of_authorities(pki), fingerprint(pki.sa[1])]))
+    return lambda view: replace(view, state=with_retired(view.state, [*fingerprints_of_authorities(pki), pem_fingerprint(pki.sa[1])]))
 
 
 def kubelet_rotated(names, pki=ACCEPTED):

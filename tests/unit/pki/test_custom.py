@@ -213,6 +213,13 @@ def test_a_pod_accepts_the_server_through_four_rotations_and_no_retired_ca_is_tr
         assert not python_accepts(tmp_path, in_use(pki.ca)[0], former.ca)
 
 
+def test_the_last_retired_ca_is_refused_as_the_next_one_without_fingerprints():
+    pki = without_former(add_successors(cluster_with(GOOD.pair, BEGINNING), BEGINNING, YEARS, {"ca": OTHER.pair}))
+    certs = Certificates(BEGINNING.timestamp, admin_kubeconfig)
+    with pytest.raises(TerminalError, match="the last rotation has retired it"):
+        _check_rotation(certs, StateRecord("id"), pki, {"ca": GOOD.pair}, certs.custom_chains(pki))
+
+
 @pytest.mark.parametrize("form", [PrivateFormat.TraditionalOpenSSL, PrivateFormat.PKCS8])
 def test_a_retired_key_is_refused_as_the_next_ca_even_with_a_new_certificate(form):
     pki, state = cluster_with(GOOD.pair, BEGINNING), StateRecord("id")
