@@ -53,6 +53,19 @@ def changes(before: SealClusterSpec, after: SealClusterSpec | None) -> Iterator[
     yield from (Change("ImpossibleRemoval", error.field, error.message, {}) for error in impossible_removals(before, after))
     yield from (Change("ImmutableField", error.field, error.message, {}) for error in validate_change(made_from(before), after))
     yield from _version_steps(before, after)
+    yield from _lowered_minimums(before, after)
+
+
+def _lowered_minimums(before: SealClusterSpec, after: SealClusterSpec) -> Iterator[Change]:
+    """Yield each minimum version that is removed or lowered. Only the records tell whether the cluster's recipe has caught up with it."""
+    former, root = root_entry(before), root_entry(after)
+    if former is None or root is None:
+        return
+    for name, version in former.minimums.items():
+        wanted = root.minimums.get(name)
+        if version_numbers(wanted or "") < version_numbers(version):
+            text = f"image {root.name} no longer asks for {name} {version}: unless its recipe has that, the hosts get an older release"
+            yield Change("LowerMinimum", "spec.images", text, {"image": root.name, "runtime": name, "from": version, "to": wanted})
 
 
 def _version_steps(before: SealClusterSpec, after: SealClusterSpec) -> Iterator[Change]:

@@ -238,6 +238,16 @@ def test_a_step_back_needs_consent_and_fails_if_no_rollback_reaches_that_far(com
     assert f"a: image kubernetes changes from kubernetes:v1.34.3 to kubernetes:{version}" in done.out
 
 
+@pytest.mark.parametrize(("runc", "is_listed"), [(None, True), ("1.5.9", True), ("v1.5.10", False), ("1.5.11", False)])
+def test_a_removed_or_lowered_minimum_version_is_listed(compare, runc, is_listed):
+    def asking_for(version):
+        minimums = {"minimumVersions": {"runc": version}} if version else {}
+        return [cluster(images=[{"name": "kubernetes", "ref": "kubernetes:v1.34.3", **minimums}])]
+
+    done = compare(asking_for("1.5.10"), asking_for(runc))
+    assert (done.code, "a: image kubernetes no longer asks for runc 1.5.10" in done.out) == (0, is_listed)
+
+
 def test_an_invalid_former_revision_is_corrected_with_consent(compare):
     assert compare([cluster(typo=1)], [cluster()]).code == 2
     done = compare([cluster(typo=1)], [cluster()], "--allow-unknown")

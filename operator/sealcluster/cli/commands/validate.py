@@ -144,7 +144,7 @@ def _report(repository: Repository, former: Repository | None, changes: list[dic
         errors = [error._asdict() for error in dict.fromkeys(repository.errors)]
         compared = {} if former is None else {"previousClusters": list(former.entries)}
         emit({"valid": not errors, "clusters": clusters, **compared, "changes": changes, "unchecked": unchecked, "errors": errors}, output)
-    elif listed := [change for change in changes if change["type"] in ("HostLeaves", "VersionStep", "ClusterVanishes")]:
+    elif listed := [change for change in changes if change["type"] in ("HostLeaves", "VersionStep", "LowerMinimum", "ClusterVanishes")]:
         typer.echo("\n".join(f"{change['cluster']}: {change['message']}" for change in listed))
     repository.print_errors()
 
