@@ -380,6 +380,14 @@ async def restore_manifests(run: Execution, op: RestoreManifests) -> None:
             run.machine.files.write(f"{MANIFESTS}/{name}", content, 0o600)
 
 
+def _remove_services(run: Execution) -> None:
+    """Remove what the image's clean scripts would have, which are lost. The real job always does this, and would hide a skipped script."""
+    run.model.pods.kill(run.machine)
+    run.machine.images.clear()
+    for unit in ("kubelet", PULL_UNIT, "registry", "containerd"):
+        run.machine.units.remove(unit)
+
+
 @simulates(CleanHost, seconds=(3.0, 15.0))
 async def clean_host(run: Execution, op: CleanHost) -> None:
     """Remove everything from the machine. The owner file goes last."""
@@ -397,6 +405,8 @@ async def clean_host(run: Execution, op: CleanHost) -> None:
         name = text.split()[0].removeprefix("./")
         if machine.files.exists(f"{op.root}/scripts/{name}"):
             await bash(run, f"{op.root}/scripts", f"bash {text}", op.env)
+    if not op.only_prepared and not machine.files.exists(f"{op.root}/scripts"):
+        _remove_services(run)
     await run.spend(0.4)
     machine.files.remove(op.root)
     machine.files.remove(op.root.rpartition("/")[0])
