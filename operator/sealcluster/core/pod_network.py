@@ -91,6 +91,8 @@ class NetworkVerdict:
     """The hosts on which a pod of the network or of kube-proxy is missing or not ready."""
     lacks_dns: bool = False
     """True if the Service of cluster DNS has no endpoints, and nothing else answers at its address."""
+    may_lack_dns: bool = False
+    """The same, also if the failures are too new to count."""
     lacks_proxy: bool = False
     """True if kube-proxy's DaemonSet is gone, and no pod network does its work."""
     kubelet_fault: str = ""
@@ -133,6 +135,7 @@ def judge(evidence: NetworkEvidence, *, established: bool) -> NetworkVerdict:
         ignored_policy=evidence.objects.ignored_policy if evidence.built_in else "",
         without_agent=tuple(evidence.hosts if evidence.missing_is_lasting else (pod.node for pod, _ in evidence.unready_pods)),
         lacks_dns=not evidence.objects.dns_pods and _never_answers(evidence, Target.DNS),
+        may_lack_dns=not evidence.objects.dns_pods and _is_silent(evidence, Target.DNS),
         lacks_proxy=_lacks_proxy(evidence),
         kubelet_fault=_kubelet_fault(evidence.kubelet_faults),
         canary_obstacle=evidence.objects.canary_obstacle,
@@ -151,9 +154,12 @@ def _kubelet_fault(faults: Sequence[str]) -> str:
     return f"{faults[0]}{more}, so `kubectl logs` and `exec` fail: {remedy}"
 
 
+def _is_silent(evidence: NetworkEvidence, target: Target) -> bool:
+    return {finding.outcome for finding in evidence.findings if finding.target is target} == {Outcome.SILENT}
+
+
 def _never_answers(evidence: NetworkEvidence, target: Target) -> bool:
-    findings = [finding for finding in evidence.findings if finding.target is target]
-    return bool(findings) and all(finding.lasting and finding.outcome is Outcome.SILENT for finding in findings)
+    return _is_silent(evidence, target) and all(finding.lasting for finding in evidence.findings if finding.target is target)
 
 
 def _lacks_proxy(evidence: NetworkEvidence) -> bool:

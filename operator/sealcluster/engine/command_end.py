@@ -17,6 +17,7 @@ from sealcluster.phases.backups import saving_keys
 from sealcluster.phases.distribute_registry import copying
 from sealcluster.phases.keep_images import storing_images
 from sealcluster.phases.prune_registry import pruning
+from sealcluster.rules.drift_repair import is_dns_undecided
 from sealcluster.rules.handover import can_leave_to_operator, waits_only_for_workers
 from sealcluster.rules.names import PULL_IMAGES
 from sealcluster.rules.self_management import operator_entry
@@ -42,6 +43,8 @@ def is_finished(report: Report, *, is_new: bool = False, asked: Mapping[str, str
     if former_cluster(report.view) is not None:
         return True
     if saving_keys(report.view) or _tends_registry(report) or _remedy_awaits_store(report.view):
+        return False
+    if report.ready and is_dns_undecided(report.view):  # otherwise every command would end before it may create CoreDNS again
         return False
     only_waits = report.assessment.applied and report.assessment.working is None
     is_held_up = not (is_new or report.running) and waits_only_for_workers(report.view, report.plans, report.problems)

@@ -71,15 +71,27 @@ def drift(view: ClusterView) -> tuple[Drift, ...]:
 
 def deleted_addons(view: ClusterView) -> list[str]:
     """Return those of kubeadm's add-ons that the spec wants, that are gone, and that nothing has replaced."""
-    gone = {}
+    gone = []
     working = (host.facts for host in view.desired if host.facts and view.has_ready_node(host))  # others cannot stop their pod
     if view.network.lacks_proxy and not any(PROXY_PORT in facts.listening for facts in working):
-        gone["kube-proxy"] = "proxy"
+        gone.append("kube-proxy")
     if view.network.lacks_dns and not view.cluster.has_dns_deployment:
-        gone["coredns"] = "dns"
+        gone.append("coredns")
+    return [addon for addon in gone if _is_wanted(view, addon)]
+
+
+def is_dns_undecided(view: ClusterView) -> bool:
+    """Return True while CoreDNS is gone, and the probes have yet to tell whether something has replaced it."""
+    if view.cluster.has_dns_deployment or view.adopted or not _is_wanted(view, "coredns"):
+        return False
+    return not view.network.lacks_dns and (view.network.may_lack_dns or bool(view.network.doubt))
+
+
+def _is_wanted(view: ClusterView, addon: str) -> bool:
+    """Return True unless the spec skips or disables this add-on of kubeadm."""
     skipped = set(map(str, view.spec.kubeadm.init.get("skipPhases") or ()))
-    enabled = (addon for addon, section in gone.items() if not field_at(view.spec.kubeadm.cluster, section, "disabled"))
-    return [addon for addon in enabled if skipped.isdisjoint(("addon", f"addon/{addon}"))]
+    is_disabled = field_at(view.spec.kubeadm.cluster, "dns" if addon == "coredns" else "proxy", "disabled")
+    return not is_disabled and skipped.isdisjoint(("addon", f"addon/{addon}"))
 
 
 def _drift_of_host(view: ClusterView, host: HostView) -> Iterator[Drift]:

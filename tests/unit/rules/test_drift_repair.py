@@ -22,6 +22,7 @@ from sealcluster.rules.drift_repair import (
     changed_files,
     deleted_addons,
     drift,
+    is_dns_undecided,
 )
 from sealcluster.rules.etcd.restore import STOP_JOB
 from sealcluster.rules.hosts_file import hosts_block, hosts_entries
@@ -147,6 +148,23 @@ LISTENS = facts("w1", listening={PROXY_PORT})
 def test_which_of_kubeadms_add_ons_return(situation, names):
     gone = [having(network=NetworkVerdict(lacks_dns=True, lacks_proxy=True)), api(has_dns_deployment=False), unreachable("w2")]
     assert deleted_addons(cluster(gone, situation)) == names.split()
+
+
+@table(
+    "situation, undecided",
+    {
+        "it has only just been silent": ([], True),
+        "no host was probed yet": (having(network=NetworkVerdict(doubt="m1 has not been probed yet")), True),
+        "it has been silent for long enough": (having(network=NetworkVerdict(may_lack_dns=True, lacks_dns=True)), False),
+        "something else answers": (having(network=NetworkVerdict()), False),
+        "it has a Deployment": (api(has_dns_deployment=True), False),
+        "the spec skips it": (spec(kubeadm={"init": {"skipPhases": ["addon/coredns"]}}), False),
+        "nothing is repaired in an adopted cluster": (ADOPTED, False),
+    },
+)
+def test_when_a_command_waits_to_learn_whether_coredns_must_return(situation, undecided):
+    silent = [having(network=NetworkVerdict(may_lack_dns=True)), api(has_dns_deployment=False)]
+    assert is_dns_undecided(cluster(silent, situation)) is undecided
 
 
 RENDERED = File(f"{paths.rootfs('c')}/etc/a", b"text", 0o644)
