@@ -69,7 +69,7 @@ _ONLY_IF_SET = frozenset(
         "repairs",
         "retired_keys",
         "replaced_keys",
-        "replacing",
+        "replaces_others",
         "treatments",
         "cordoned",
         "halt",
@@ -151,7 +151,7 @@ class InventoryEntry(Record):
     """True while it leaves only to join again. A removal that a release before 0.3.0 began has neither this nor `removal_requested`."""
     preparing: bool = False
     """True from the claim of a host with host scripts until they have run and it has passed all of preflight."""
-    replacing: bool = False
+    replaces_others: bool = False
     """True for a host that had yet to join while others were to leave, until its Node is Ready for the first time."""
 
     @property

@@ -16,7 +16,7 @@ def new_entry(view: ClusterView, host: HostView) -> InventoryEntry:
     assert host.facts is not None
     preparing = bool(host_scripts(view, host)) and not host.has_begun_to_join
     identity = InventoryEntry(host.name, "", 0, (), host.facts.machine_id, host.host_key, preparing=preparing)
-    identity = replace(identity, replacing=is_replacing(view, host))
+    identity = replace(identity, replaces_others=is_replacing(view, host))
     if known := host.entry or view.state.first_keys.get(host.name):
         identity = replace(identity, replaced_keys=known.replaced_keys)
     return _by_spec(view, host, identity)
@@ -25,7 +25,7 @@ def new_entry(view: ClusterView, host: HostView) -> InventoryEntry:
 def current_entry(view: ClusterView, host: HostView) -> InventoryEntry:
     """Return the host's entry, updated from the present spec. Its machine ID and host key stay."""
     assert host.entry is not None
-    entry = replace(host.entry, replacing=is_replacing(view, host))
+    entry = replace(host.entry, replaces_others=is_replacing(view, host))
     follows_spec = view.images_for(host) and not host.set_aside and not view.restoring
     if follows_spec:
         return _by_spec(view, host, entry)

@@ -43,7 +43,7 @@ def arrivals(view: ClusterView) -> Arrivals:
 
 def is_replacing(view: ClusterView, host: HostView) -> bool:
     """Return True from when others are to leave while this host has yet to join, until its Node is Ready for the first time."""
-    is_on_record = host.entry is not None and host.entry.replacing
+    is_on_record = host.entry is not None and host.entry.replaces_others
     if view.joined(host):
         return is_on_record and not view.has_ready_node(host)
     return is_on_record or (view.initialized and bool(view.leaving))

@@ -93,7 +93,7 @@ def test_a_worker_stays_for_a_replacement_that_dies_before_it_is_ready_although_
         assert waits(sim) == {"w1": "node w2 to be Ready"}
         sim.model.power_on(sim.machine("w2"))
         await sim.settled()
-        assert not sim.last.view.state.inventory["w2"].replacing
+        assert not sim.last.view.state.inventory["w2"].replaces_others
 
     simulate(cluster("m1", "w1", rollout=rollout), scenario)
 

@@ -23,7 +23,7 @@ from unit.core.situations import (
 
 SWAP = [removed("w1"), unclaimed("w2")]
 DOWN = [removed("w1"), node("w2", ready=False)]
-STARTS = [DOWN, entry("w2", replacing=True)]
+STARTS = [DOWN, entry("w2", replaces_others=True)]
 RENAME = renamed("w1", "w2")
 PROMOTED = host_spec("w2", roles=["control-plane"])
 
@@ -42,7 +42,7 @@ PROMOTED = host_spec("w2", roles=["control-plane"])
         "it is NotReady for a moment": ("w1", [SWAP, node("w1", ready=False)], "w2 to join"),
         "the new Node is not Ready": ("w1", STARTS, "node w2 to be Ready"),
         "no Node is": ("w1", [STARTS, node("w1", ready=False)], None),
-        "it is Ready, and its record does not say so yet": ("w1", [removed("w1"), entry("w2", replacing=True)], None),
+        "it is Ready, and its record does not say so yet": ("w1", [removed("w1"), entry("w2", replaces_others=True)], None),
         "a host that was Ready before is left to the budget": ("w1", DOWN, None),
         "also if it has just gone silent": ("w1", [DOWN, unreachable("w2", 60)], None),
         "so is a new one that moves": ("w1", [STARTS, entry("w2", moved_from="10.0.9.9")], None),
@@ -74,18 +74,18 @@ def test_what_a_leaving_host_waits_for(name, changes, wait):
     },
 )
 def test_which_new_host_is_recorded_as_a_replacement(changes, replacing):
-    assert new_entry(*on("w2", changes)).replacing is replacing
+    assert new_entry(*on("w2", changes)).replaces_others is replacing
 
 
 @table(
     "changes, replacing",
     {
         "another host is dropped before its join": ([removed("w1"), not_joined("w2")], True),
-        "the other one has gone before its join": ([not_joined("w2"), entry("w2", replacing=True)], True),
+        "the other one has gone before its join": ([not_joined("w2"), entry("w2", replaces_others=True)], True),
         "its Node is not Ready yet": (STARTS, True),
-        "its Node is Ready": ([removed("w1"), entry("w2", replacing=True)], False),
+        "its Node is Ready": ([removed("w1"), entry("w2", replaces_others=True)], False),
         "its Node was Ready before": (DOWN, False),
     },
 )
 def test_how_long_a_host_is_on_record_as_a_replacement(changes, replacing):
-    assert current_entry(*on("w2", changes)).replacing is replacing
+    assert current_entry(*on("w2", changes)).replaces_others is replacing
