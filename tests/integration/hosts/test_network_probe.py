@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import subprocess
 import sys
 
@@ -59,9 +60,9 @@ def pair():
             subprocess.run(["ip", "netns", "delete", name], check=False, capture_output=True)
 
 
-def lines_of(host, query, root):
-    script = f"{STRICT}R={root}\n{load('base')}\n{load('pod_sandboxes')}\n{load('network_probe')}\nprobe_network"
-    return run("ip", "netns", "exec", host, "sh", "-c", script, input="".join(f"{line}\n" for line in probe_lines(query))).splitlines()
+def lines_of(host, query, root, before=""):
+    script = f'{STRICT}R={root}\n{load("base")}\n{load("pod_sandboxes")}\n{load("network_probe")}\n{before}\nprobe_network "$1"'
+    return run("ip", "netns", "exec", host, "sh", "-c", script, "sh", "\n".join(probe_lines(query))).splitlines()
 
 
 def probe(host, **asked):
@@ -121,6 +122,23 @@ def test_a_working_network_answers_again_and_again(pair):
     assert [probe(host, pods=(PEER,)) for _ in range(9)] == [[Outcome.ANSWERED]] * 9
     assert probe(host, service=PEER) == probe(host, dns=PEER, dns_name=NAME) == [Outcome.ANSWERED]
     assert probe(host, dns=PEER, dns_name="kubernetes.default.svc.other") == [Outcome.WRONG]
+
+
+def test_a_healthy_network_needs_no_thorough_probe_and_one_silent_address_hides_no_other(pair, pod, tmp_path):
+    host, peer = pair
+    addresses = [f"100.64.0.{number}" for number in range(3, 7)]
+    for address in addresses:
+        run("ip", "-n", peer, "addr", "add", f"{address}/24", "dev", "eth0")
+    query = NetworkQuery(pods=tuple(addresses[:2]), service=addresses[2], dns=PEER, dns_name=NAME, canary=Canary("1", (443,), addresses[3]))
+    # The quick attempts get more time, because this machine may be busy.
+    write(tmp_path, "bin/timeout", f'#!/bin/sh\nshift\nexec {shutil.which("timeout")} 30 "$@"\n')
+    only_quick = f"PATH={tmp_path}/bin:$PATH; probe_address() {{ echo thorough; }}"
+    healthy = lines_of(host, query, tmp_path, only_quick)
+    assert "thorough" not in healthy
+    assert parse_probe(query, healthy) == dict.fromkeys([*addresses, PEER], Outcome.ANSWERED)
+    assert parse_pod_probe(query, healthy) == PodProbe(dict.fromkeys([*addresses[:3], PEER], Outcome.ANSWERED))
+    drop(peer, "INPUT", "-d", addresses[0])
+    assert parse_probe(query, lines_of(host, query, tmp_path)) == parse_probe(query, healthy) | {addresses[0]: Outcome.SILENT}
 
 
 def test_nothing_is_sent_to_a_pod_address_that_only_the_default_route_covers(pair):

@@ -18,9 +18,11 @@ REFUSED = {"gawk": [f"{RECIPES}/kubernetes/{revision}/scripts/check-containerd.s
 """Released recipes never change. These have one regular expression in which gawk takes `[.` for the start of a collating symbol."""
 RELEASED, CORRECTED = "/[[.,]cri[].,]/", "/[.,[]cri[].,]/"
 
+SEND_QUERY = re.findall(r"\bsend_query='([^']*)'", source("network_probe"))[0]
 INDIRECT = {
     (f"{PACKAGE}/host/scripts/operations/op_install_certificates.sh", '"$complete"'): COMPLETE_AWK,
-    (f"{PACKAGE}/host/scripts/libraries/network_probe.sh", '"$2"'): re.findall(r"\bsend='([^']*)'", source("network_probe"))[0],
+    (f"{PACKAGE}/host/scripts/libraries/network_probe.sh", '"$2"'): SEND_QUERY,
+    (f"{PACKAGE}/host/scripts/libraries/network_probe.sh", '"$3"'): SEND_QUERY,
 }
 """The programs that a call takes from a variable, by file and argument."""
 ONLY_NAMED = {

@@ -56,8 +56,9 @@ job_lives() {
 }
 
 # The latest journal entry of each step, in journal order. Timestamps cannot give the order, because clocks may jump.
+# It replaces its process, so call it in a subshell.
 latest_entries() {
-	awk '$1 == "j1" && NF == 8 && $8 == "." { last[$4] = NR; line[NR] = $0 }
+	exec awk '$1 == "j1" && NF == 8 && $8 == "." { last[$4] = NR; line[NR] = $0 }
 		END { for (s in last) keep[last[s]] = 1; for (i = 1; i <= NR; i++) if (i in keep) print line[i] }' "$S/journal"
 }
 

@@ -15,7 +15,11 @@ firewalld_on() {
 }
 
 ufw_on() {
-	[ -e "$R/etc/ufw/ufw.conf" ] && command -v ufw >/dev/null 2>&1 && grep -q -i -E "^ENABLED=[\"']?yes" "$R/etc/ufw/ufw.conf"
+	[ -e "$R/etc/ufw/ufw.conf" ] && command -v ufw >/dev/null 2>&1 || return 1
+	while IFS= read -r ufw_line || [ -n "$ufw_line" ]; do
+		case $ufw_line in ENABLED=[Yy][Ee][Ss]* | ENABLED=[\"\'][Yy][Ee][Ss]*) return 0 ;; esac
+	done <"$R/etc/ufw/ufw.conf"
+	return 1
 }
 
 # Prints our rules as the firewalls store them. ufw writes the comment of a rule in hexadecimal: this is "sealcluster".

@@ -58,6 +58,6 @@ create_reserve() {
 # Shortens a long journal to the latest entry of each step.
 compact() {
 	[ -s "$S/journal" ] && [ "$(wc -c <"$S/journal")" -gt "$journal_max" ] || return 0
-	latest_entries >"$S/journal.tmp" || return 1
+	(latest_entries) >"$S/journal.tmp" || return 1
 	replace_with_tmp "$S/journal"
 }

@@ -29,27 +29,32 @@ udp_refused() {
 	is_refusal "$(LC_ALL=C exec bash -c 'exec 3<>"/dev/udp/$0/9" && dd if=/dev/zero bs="$1" count=1 >&3 && read -r -t 1.2 -n 1 <&3' "$1" "$2" 2>&1)"
 }
 
+# find_way <address of a pod>: sets `size` to the bytes of a datagram that fills the route's MTU. Fails if only the default route leads there:
+# outside of the cluster, the address may be somebody else's.
+find_way() {
+	route=$(exec ip -4 route get fibmatch "$1" 2>/dev/null)
+	case $route in '' | default*) return 1 ;; esac
+	value_of dev "$route" && device=$value
+	value_of mtu "$route"
+	[ -n "$value" ] || [ ! -r "$R/sys/class/net/$device/mtu" ] || read -r value <"$R/sys/class/net/$device/mtu"
+	[ -n "$value" ] || value_of mtu "$(exec ip -o link show dev "$device" 2>/dev/null)"
+	number "$value" || value=576
+	size=$((value - 28)) # the headers
+}
+
 # probe_pod <address>. A refusal is an answer too, so the closed port 9 needs no server and fills no log.
 probe_pod() {
-	route=$(exec ip -4 route get fibmatch "$1" 2>/dev/null)
-	case $route in
-	'' | default*) # outside of the cluster, the address may be somebody else's
+	if ! find_way "$1"; then
 		outcome=unrouted
 		return
-		;;
-	esac
+	fi
 	if ! tcp_answers "$1" 9 or-refuses; then
 		outcome=silent
 		return
 	fi
-	value_of dev "$route" && device=$value
-	value_of mtu "$route"
-	[ -n "$value" ] || value_of mtu "$(exec ip -o link show dev "$device" 2>/dev/null)"
-	mtu=$value
-	number "$mtu" || mtu=576
 	# Kernels send one "port unreachable" a second, and firewalls may drop them all. So only an answer to a small datagram, after two
-	# large ones without any, shows that size is the cause. 28 bytes are the headers.
-	if udp_refused "$1" $((mtu - 28)) || udp_refused "$1" $((mtu - 28)) || ! udp_refused "$1" 1; then
+	# large ones without any, shows that size is the cause.
+	if udp_refused "$1" "$size" || udp_refused "$1" "$size" || ! udp_refused "$1" 1; then
 		outcome=answered
 	else
 		outcome=only-small
@@ -69,17 +74,22 @@ probe_canary() {
 	outcome=silent
 }
 
-# ask_dns <address> <bytes of the query as decimal numbers>: sets `resolved` to 1 for an answer with an address, and to 0 for another one. Fails without any.
-ask_dns() {
-	# awk sends the query as one datagram. bash's printf and the Rust coreutils would end one at each byte that is a line feed.
-	send='BEGIN { for (i = 1; i <= split(query, bytes); i++) printf "%c", bytes[i] + 0 }'
-	# shellcheck disable=SC2016 # bash expands them, not this shell
-	header=$(LC_ALL=C ${netns:+nsenter "--net=$netns"} bash -c \
-		'exec 3<>"/dev/udp/$0/53" && awk -v query="$1" "$2" >&3 && timeout 1.2 dd bs=512 count=1 <&3' "$1" "$2" "$send" 2>/dev/null | od -A n -t u1 -N 8)
-	# The low half of the fourth byte is the error code. The seventh and the eighth count the answers.
+# awk sends the query as one datagram. bash's printf and the Rust coreutils would end one at each byte that is a line feed.
+send_query='BEGIN { for (i = 1; i <= split(query, bytes); i++) printf "%c", bytes[i] + 0 }'
+
+# read_dns_header <the first eight bytes of an answer as decimal numbers>: sets `resolved` to 1 if it has an address, and else to 0.
+# Fails for other words. The low half of the fourth byte is the error code. The seventh and the eighth count the answers.
+read_dns_header() {
 	# shellcheck disable=SC2086 # the bytes are words
-	set -- $header
-	[ $# -eq 8 ] && resolved=$(($4 % 16 == 0 && $7 + $8 > 0))
+	set -- $1
+	[ $# -eq 8 ] && number "$1$2$3$4$5$6$7$8" && resolved=$(($4 % 16 == 0 && $7 + $8 > 0))
+}
+
+# ask_dns <address> <bytes of the query as decimal numbers>: sets `resolved`. Fails without an answer.
+ask_dns() {
+	# shellcheck disable=SC2016 # bash expands them, not this shell
+	read_dns_header "$(LC_ALL=C exec ${netns:+nsenter "--net=$netns"} bash -c \
+		'exec 3<>"/dev/udp/$0/53" && awk -v query="$1" "$2" >&3 && exec timeout 1.2 od -A n -t u1 -N 8 <&3' "$1" "$2" "$send_query" 2>/dev/null)"
 }
 
 # probe_dns <address> <query>
@@ -130,16 +140,110 @@ probe_address() {
 	printf 'from-pod %s %s\n' "$2" "$outcome"
 }
 
-# probe_network: reads the line "avoid <namespace>...", then lines "<pod|service|dns|canary> <address> [query or ports]", and probes these side by side.
+# Reads lines "<tcp|udp|dns> <address> <port, bytes or query>" from $1, tries each once, and prints "<kind address>" before what comes of it.
+# $2 is a line break, and $3 is $send_query.
+# shellcheck disable=SC2016 # bash expands them, not this shell
+try_in_turn='IFS=$2
+for line in $1; do
+	kind=${line%% *} line=${line#* }
+	address=${line%% *} detail=${line#* }
+	printf "<%s %s>" "$kind" "$address"
+	case $kind in
+	tcp) true 3<>"/dev/tcp/$address/$detail" && printf open ;;
+	udp) { dd if=/dev/zero bs="$detail" count=1 status=none >&3 && read -r -n 1 <&3; } 3<>"/dev/udp/$address/9" ;;
+	dns) { awk -v query="$detail" "$3" >&3 && od -A n -t u1 -N 8 <&3; } 3<>"/dev/udp/$address/53" ;;
+	esac
+done'
+
+# try_quickly <those lines>: sets `replies`. A healthy network answers all of them at once, so they need no process and no time limit each.
+try_quickly() {
+	replies=$(LC_ALL=C exec timeout 0.5 ${netns:+nsenter "--net=$netns"} bash -c "$try_in_turn" bash "$1" "$newline" "$send_query" 2>&1 </dev/null)
+}
+
+# reply_to <kind> <address> <replies>: sets `said`.
+reply_to() {
+	case $3 in
+	*"<$1 $2>"*) said=${3#*"<$1 $2>"} && said=${said%%<*} ;;
+	*) said='' ;;
+	esac
+}
+
+# has_answered <kind> <address> <replies>: did the quick attempt get a good answer? Anything else is for `probe_address` to judge.
+has_answered() {
+	if [ "$1" = dns ]; then
+		reply_to dns "$2" "$3"
+		read_dns_header "$said" && [ "$resolved" = 1 ]
+		return
+	fi
+	reply_to tcp "$2" "$3"
+	[ "$said" = open ] || { [ "$1" = pod ] && is_refusal "$said"; }
+}
+
+# has_passed <kind> <address>: have the host and one of its pods got all their answers?
+has_passed() {
+	has_answered "$1" "$2" "$of_host" || return 1
+	[ "$1" != canary ] || return 0
+	reply_to udp "$2" "$of_host"
+	[ "$1" != pod ] || is_refusal "$said" || return 1
+	[ -z "$senders" ] || has_answered "$1" "$2" "$of_pod"
+}
+
+# plan_attempts <kind> <address> [query or ports]: adds the quick attempts of the host and of a pod.
+plan_attempts() {
+	case $1 in
+	pod)
+		find_way "$2" || return 0
+		from_host="${from_host}udp $2 $size$newline"
+		from_both="${from_both}tcp $2 9$newline"
+		;;
+	service) from_both="${from_both}tcp $2 443$newline" ;;
+	dns) from_both="${from_both}dns $2 $3$newline" ;;
+	canary) from_host="${from_host}tcp $2 ${3%% *}$newline" ;;
+	esac
+}
+
+# settle_probe <kind> <address> [query or ports]: prints the outcomes of a probe that has passed, or starts the thorough one.
+settle_probe() {
+	if has_passed "$1" "$2"; then
+		printf '%s answered\n' "$2"
+		[ -z "$senders" ] || [ "$1" = canary ] || printf 'from-pod %s answered\n' "$2"
+	else
+		probe_address "$@" &
+	fi
+}
+
+# each_probe <function> <lines>: calls it with the kind, the address and the rest of each line.
+each_probe() {
+	unprobed=$2
+	while [ -n "$unprobed" ]; do
+		probe=${unprobed%%"$newline"*} unprobed=${unprobed#*"$newline"}
+		details="${probe#* } "
+		address=${details%% *} details=${details#* }
+		"$1" "${probe%% *}" "$address" "${details% }"
+	done
+}
+
+# probe_network <lines>: the first is "avoid <namespace>...", the others are "<pod|service|dns|canary> <address> [query or ports]".
 # Prints "<address> <outcome>", "from-pod <address> <outcome>", "forwarding off" and "missing <program or file>".
 probe_network() {
-	read -r _ avoided
+	avoided=${1%%"$newline"*}
+	wanted=$1$newline && wanted=${wanted#*"$newline"}
 	sandboxes=$(pod_sandboxes)
-	choose_senders "$avoided" "$sandboxes"
-	while read -r kind address query; do
-		probe_address "$kind" "$address" "$query" &
-	done
-	if [ -n "$sandboxes" ] && [ "$(cat "$R/proc/sys/net/ipv4/ip_forward")" = 0 ]; then echo 'forwarding off'; fi
-	for lacking in $(missing_for_new_pods); do printf 'missing %s\n' "$lacking"; done
+	choose_senders "${avoided#avoid}" "$sandboxes"
+	from_host='' from_both='' of_pod=''
+	each_probe plan_attempts "$wanted"
+	try_quickly "$from_both$from_host"
+	of_host=$replies
+	if [ -n "$senders" ]; then
+		netns=${senders%% *}
+		try_quickly "$from_both"
+		of_pod=$replies netns=''
+	fi
+	each_probe settle_probe "$wanted"
+	# `read` gets only the first digit of such a setting, and then fails.
+	forwards=''
+	[ -z "$sandboxes" ] || read -r forwards <"$R/proc/sys/net/ipv4/ip_forward"
+	[ "$forwards" != 0 ] || echo 'forwarding off'
+	missing_for_new_pods
 	wait
 }

@@ -7,6 +7,8 @@
 # Inputs: IMAGE_ROOT IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
 # Uses: next_boot forbidden_modules
 # Inputs: WANT_NEXT_BOOT
+# Each call of crictl would start a thread for each processor.
+export GOMAXPROCS=1
 section date
 date +%s.%N
 
@@ -107,8 +109,9 @@ for f in "$S"/manifests/v*/etcd.yaml; do
 done
 
 section snapshots
-for f in "$S"/snapshots/*.proof; do
-	read -r line <"$f" && printf '%s %s %s\n' "${f##*/}" "$(stat -c %s "${f%proof}db")" "$line"
+set -- "$S"/snapshots/*.db
+[ ! -e "$1" ] || for sized in $(cd "$S/snapshots" && exec stat -c %n:%s -- *.db); do
+	read -r line <"$S/snapshots/${sized%.db:*}.proof" && printf '%s %s %s\n' "${sized%.db:*}.proof" "${sized##*:}" "$line"
 done 2>/dev/null
 
 show owner "$S/owner"
@@ -271,7 +274,7 @@ fi
 
 if [ -n "$NETWORK" ]; then
 	section network
-	printf '%s\n' "$NETWORK" | probe_network
+	probe_network "$NETWORK"
 fi
 
 if [ -n "$PORTS" ]; then
