@@ -142,7 +142,7 @@ test-integration: $(STAMP) ## scripts and adapters against real programs, as roo
 
 # The lab machines of test_host_lab.py have their own tools.
 SCRIPT_TESTS := --ignore tests/integration/hosts/test_host_lab.py -k 'not shellcheck' \
-	$(addprefix tests/integration/,hosts host_ops host_jobs ssh/test_spare_shells.py ssh/test_sudo.py) \
+	$(addprefix tests/integration/,hosts host_ops host_jobs ssh/test_shells.py ssh/test_sudo.py) \
 	$(addprefix tests/unit/,host ssh/test_command.py cli/test_logs.py images/test_recipe_files.py properties/test_hosts_file.py)
 test-gawk: $(STAMP) ## the tests of host scripts and recipe scripts with gawk, and with bash as sh, as root
 	$(WITH_TOOLS) gawk $(TEST) --run all -n 2 --dist loadfile $(SCRIPT_TESTS)

@@ -2,9 +2,11 @@
 
 import asyncio
 import contextlib
+import fcntl
 import os
 import pty
 import signal
+import termios
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -38,7 +40,7 @@ fi
 SUDO_USER=test exec "$@"
 """
 
-NEEDS_TTY = 'if ! [ -t 0 ]; then echo "sudo: sorry, you must have a tty to run sudo" >&2; exit 1; fi'
+NEEDS_TTY = 'if ! (: </dev/tty) 2>/dev/null; then echo "sudo: sorry, you must have a tty to run sudo" >&2; exit 1; fi'
 
 
 @dataclass
@@ -150,7 +152,7 @@ class Server:
     async def _on_terminal(self, process: asyncssh.SSHServerProcess[bytes], env: dict[str, str]) -> int:
         master, slave = pty.openpty()
         child = await asyncio.create_subprocess_shell(
-            process.command or "", stdin=slave, stdout=slave, stderr=slave, env=env, start_new_session=True
+            process.command or "", stdin=slave, stdout=slave, stderr=slave, env=env, start_new_session=True, preexec_fn=_take_terminal
         )
         os.close(slave)
 
@@ -212,6 +214,11 @@ async def _pump(
             sink.write_eof()
     except (BrokenPipeError, ConnectionError, asyncssh.Error):
         return
+
+
+def _take_terminal() -> None:
+    """Make the standard input the controlling terminal, as sshd does."""
+    fcntl.ioctl(0, termios.TIOCSCTTY, 0)
 
 
 def _kill(child: asyncio.subprocess.Process) -> None:

@@ -16,6 +16,7 @@ from sealcluster.core.paths import PATH
 from sealcluster.core.ports import FactsQuery
 from sealcluster.host.facts import facts_script, parse_facts
 from sealcluster.host.scripts import Layout
+from sealcluster.ssh.shell import text_of
 from sshkit.sshd import children
 from sshkit.tool_sets import links_in
 
@@ -64,7 +65,7 @@ class PrivateHost:
     def facts(self, query: FactsQuery) -> HostFacts:
         """Gather facts with the real script."""
         now = time.time()
-        return parse_facts(self._shell(facts_script(Layout(), query, "mark")), "mark", query, now, now)
+        return parse_facts(self._shell(text_of(facts_script(Layout(), query, "mark"))), "mark", query, now, now)
 
     def file(self, path: str) -> Path:
         """Return where the test finds a file of the host."""

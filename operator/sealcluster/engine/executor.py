@@ -98,7 +98,7 @@ class Executor:
         if self._plan is not None and self._plan.hold is not None:
             # Another manager may be the right one. It must not be shut out, so we borrow the host's own number.
             seen = self._observer.facts.get(host)
-            borrowed = Fence(state.cluster_id, seen.fence if seen else 0)
+            borrowed = Fence(state.cluster_id, seen.fence if seen else 0, cluster_name=self._observer.desired.name)
             try:
                 return await self._run(host, job, borrowed, reason)
             except Fenced as error:

@@ -98,7 +98,7 @@ class Observer(Knowledge):
         generation = Generation.parse(self.state.generation)
         if generation is not None and self.pki is not None:
             generation = generation.proven(signing_key(self.pki.sa))
-        return Fence(self.state.cluster_id, self.state.fence, generation)
+        return Fence(self.state.cluster_id, self.state.fence, generation, self.desired.name)
 
     def port(self, host: str) -> HostPort:
         """Return the connection to a host that was observed."""

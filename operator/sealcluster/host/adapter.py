@@ -30,7 +30,7 @@ from sealcluster.ssh.tunnel import open_tunnel
 FACTS_TIMEOUT = 45.0
 POD_TEST_TIMEOUT = 40.0
 """Seconds that the limits in test_pod.sh add up to. Without them on top, a slow host would count as unreachable at every attempt."""
-COMMAND = 'text=$(cat) && eval "$text" 2>&1 </dev/null'
+COMMAND = """exec /bin/sh -c 'text=$(cat) && eval "$text" 2>&1 </dev/null'"""
 """Reads the command text from standard input, then runs it with an empty standard input."""
 
 INSTALL_TIMEOUT = 900.0
@@ -68,7 +68,7 @@ class SshHost(Transfers):
     @property
     def parallel_sends(self) -> int:
         """Number of parts that should travel side by side."""
-        return FAR_UPLOADS if self._connection.spares.distant else NEAR_UPLOADS
+        return FAR_UPLOADS if self._connection.is_distant else NEAR_UPLOADS
 
     async def facts(self, query: FactsQuery) -> HostFacts:
         """Gather facts in one round trip; changes nothing on the host."""
@@ -120,7 +120,7 @@ class SshHost(Transfers):
             text = decode_log(line.encode())
             on_line(text if data_mark and text.startswith(data_mark) else self._connection.redact(text))
 
-        output = await self._connection.execute(COMMAND, text.encode(), within=within, doing="running a command", on_line=take)
+        output = await self._connection.execute(COMMAND, text.encode(), within=within, doing="running a command", on_line=take, alone=True)
         if output.stdout:
             take(output.stdout.decode(errors="backslashreplace"))
         return output.rc
@@ -137,7 +137,7 @@ class SshHost(Transfers):
         }
         script = program("install_packages", values).encode()
         output = await self._connection.execute(
-            f'{DETACHED}; tail -n 200 <&3; exit "$rc"', script, within=INSTALL_TIMEOUT, doing="installing packages"
+            f'{DETACHED}; tail -n 200 <&3; exit "$rc"', script, within=INSTALL_TIMEOUT, doing="installing packages", alone=True
         )
         log = decode_log(output.stdout).strip("\n") or output.stderr[-2000:]
         return masked(JobResult(output.rc, log), self._connection.redact)

@@ -25,8 +25,9 @@ from sealcluster.host.image_content import content_values, parse_content
 from sealcluster.host.network_probe import parse_pod_probe, parse_probe, probe_lines
 from sealcluster.host.next_boot import parse_next_boot
 from sealcluster.host.output import sections, text
-from sealcluster.host.scripts import Layout, program
+from sealcluster.host.scripts import Layout, invocation
 from sealcluster.images.digest import is_hex
+from sealcluster.ssh.shell import Script
 
 _NOT_IN_IDS = re.compile(r"[^0-9A-Za-z-]")
 """Characters to replace in machine and boot ids. These ids appear in commands that users paste into a shell."""
@@ -49,7 +50,7 @@ MAX_LEFTOVERS = 100
 """Upper limits (characters, entries) for values that a host reports. They end up in status and messages, and a host must not inflate those."""
 
 
-def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
+def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> Script:
     """The script that gathers the facts for `query`."""
     needs = USUAL | query.needs
     values: dict[str, Value] = {
@@ -78,7 +79,7 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> str:
         "WANT_REBOOT": query.reboot,
         "WANT_NEXT_BOOT": query.next_boot,
     }
-    return program("facts", values | content_values(query.rootfs))
+    return invocation("facts", values | content_values(query.rootfs))
 
 
 def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, started: float) -> HostFacts:

@@ -10,9 +10,10 @@ from sealcluster.core.inspection import Change, ForeignNode, HostInspection, sho
 from sealcluster.core.key_files import OWN_FILES
 from sealcluster.host.forecast import IN_THE_WAY, Forecast
 from sealcluster.host.output import sections, text
-from sealcluster.host.scripts import Layout, program
+from sealcluster.host.scripts import Layout, invocation
 from sealcluster.host.services import DIRECTORIES
 from sealcluster.pki.inspection import read_certificate
+from sealcluster.ssh.shell import Script
 
 _NAME = r"[a-z0-9][-a-z0-9.]{0,252}"
 _NODE = re.compile(
@@ -20,11 +21,11 @@ _NODE = re.compile(
 )
 
 
-def inspection_script(layout: Layout, mark: str) -> str:
+def inspection_script(layout: Layout, mark: str) -> Script:
     """The whole script."""
     of_the_registry = [item.target for item in FILES if item.part == REGISTRY_PART]
     paths = {"KEYS": OWN_FILES, "UNIT_DIRECTORIES": DIRECTORIES, "IN_THE_WAY": IN_THE_WAY, "OF_THE_REGISTRY": of_the_registry}
-    return program("inspect", {"R": layout.prefix, "N": mark, **paths})
+    return invocation("inspect", {"R": layout.prefix, "N": mark, **paths})
 
 
 def parse_inspection(output: bytes, mark: str, facts: HostFacts) -> HostInspection:

@@ -20,8 +20,9 @@ from sealcluster.core.redact import Redactor, decode_log, decode_printable
 from sealcluster.host.facts import FACTS_LIMIT, facts_script, parse_facts
 from sealcluster.host.operations import SHARED, JobFiles, recipe
 from sealcluster.host.output import managed_by_another, owned_by_another_cluster, sections, unclaimed
-from sealcluster.host.scripts import STRICT, Layout, assemble, nonce, program
+from sealcluster.host.scripts import STRICT, Layout, assemble, invocation, nonce, program
 from sealcluster.ssh.connection import Connection, Output
+from sealcluster.ssh.shell import Script
 
 log = logging.getLogger("sealcluster.host")
 
@@ -96,7 +97,13 @@ class JobAttempt:
         """The job's files: its script with shared functions, the wrapper, and the inputs."""
         values = self.values(layout)
         directory = f"{layout.prefix}/var/lib/sealcluster/jobs/{self.directory}"
-        supervision = {"seconds": values["seconds"], "final": values["final"], "watched": unit_of(self.job.op)}
+        supervision = {
+            "seconds": values["seconds"],
+            "final": values["final"],
+            "watched": unit_of(self.job.op),
+            "cluster": self.fence.cluster_name or self.fence.cluster_id,
+            "steps": "+".join(job.step for job in self.job.steps),
+        }
         wrapper = program("wrapper", {**self._journal_values(layout, self.job), "d": directory, "PATH": layout.path, **supervision})
         return self._step_files(layout, self.job, directory).put("wrapper", wrapper)
 
@@ -135,7 +142,7 @@ class JobRunner:
         while True:
             before = self._connection.commands
             mark = nonce()
-            afterwards = facts_script(self._layout, query, mark) if query else ""
+            afterwards = facts_script(self._layout, query, mark) if query else ()
             began = time.monotonic()
             try:
                 answer, output = await self._follow(attempt, archive, afterwards)
@@ -161,13 +168,13 @@ class JobRunner:
                     log.debug("reading the facts after %s on host %s: %s", attempt.job.step, attempt.host, type(error).__name__)
             return masked(result, redact)
 
-    async def _follow(self, attempt: JobAttempt, archive: bytes, afterwards: str) -> tuple[dict[str, bytes], Output]:
+    async def _follow(self, attempt: JobAttempt, archive: bytes, afterwards: Script) -> tuple[dict[str, bytes], Output]:
         """Follow the job for one poll, and return the answer's sections. The last one has what `afterwards` prints after a success."""
         mark = nonce()
         values = {**attempt.values(self._layout), "N": mark, "wait": int(self._timeouts.poll)}
         doing = f"running {attempt.job.step}"
         output = await self._connection.execute(
-            program("start", values) + afterwards,
+            invocation("start", values) + afterwards,
             archive,
             within=self._timeouts.poll + self._timeouts.slack,
             doing=doing,
@@ -177,7 +184,7 @@ class JobRunner:
             raise TransientError(
                 f"{doing} on host {attempt.host}: the script that follows the job ended unexpectedly (exit code {output.rc})",
                 # Stopping sshd kills this script too. The job keeps running, so reconnecting finds it.
-                reason=Reason.HOST_UNREACHABLE if output.rc < 0 else None,
+                reason=Reason.HOST_UNREACHABLE if output.was_killed else None,
                 host=attempt.host,
                 step=attempt.job.step,
                 exit_code=output.rc,

@@ -3,12 +3,15 @@
 from collections.abc import Sequence
 
 from sealcluster.core.reach import Endpoint, Replies, Reply
-from sealcluster.host.scripts import Layout, program
+from sealcluster.host.scripts import Layout, invocation
+from sealcluster.ssh.shell import Script
 
 
-def ports_script(layout: Layout, endpoints: Sequence[Endpoint], seconds: int) -> str:
+def ports_script(layout: Layout, endpoints: Sequence[Endpoint], seconds: int) -> Script:
     """Return the script that waits this long for each endpoint."""
-    return program("try_ports", {"R": layout.prefix, "endpoints": [f"{address}/{port}" for address, port in endpoints], "seconds": seconds})
+    return invocation(
+        "try_ports", {"R": layout.prefix, "endpoints": [f"{address}/{port}" for address, port in endpoints], "seconds": seconds}
+    )
 
 
 def parse_replies(output: bytes, endpoints: Sequence[Endpoint]) -> Replies:

@@ -26,6 +26,7 @@ from importlib import resources
 from sealcluster.core.ops import Value
 from sealcluster.core.paths import PATH
 from sealcluster.ssh.command import quote
+from sealcluster.ssh.shell import Code, Script, text_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +55,7 @@ def source(name: str) -> str:
 
 @cache
 def load(name: str) -> str:
-    """The text of a script without comment lines, which would be sent with every command."""
+    """The text of a script without comment lines, which no host needs."""
     return "\n".join(line for line in source(name).splitlines() if line.strip() and not line.lstrip().startswith("# "))
 
 
@@ -86,10 +87,20 @@ def assemble(values: Mapping[str, Value], *names: str) -> str:
 
 
 def program(name: str, values: Mapping[str, Value]) -> str:
-    """The whole text of a program. `values` must be the inputs that its header names."""
+    """Return the whole text of a program, for a file. `values` must be the inputs that its header names."""
+    return text_of(invocation(name, values))
+
+
+def invocation(name: str, values: Mapping[str, Value]) -> Script:
+    """Return a program as a script for a shell on a host, which gets the code only once."""
     if differing := values.keys() ^ set(header(name, "Inputs")):
         raise TypeError(f"assembling {name}.sh: its line `# Inputs:` and the values sent differ in {sorted(differing)}")
-    return STRICT + assemble(values, name)
+    return (STRICT + assign(values), _code(name))
+
+
+@cache
+def _code(name: str) -> Code:
+    return Code("\n".join(map(load, with_libraries(name))))
 
 
 def nonce() -> str:

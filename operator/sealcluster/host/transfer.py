@@ -18,12 +18,12 @@ from sealcluster.core.ports import Database, Fence, OnStored
 from sealcluster.core.redact import decode_log, decode_printable
 from sealcluster.host import linux
 from sealcluster.host.output import managed_by_another, owned_by_another_cluster, text, unclaimed
-from sealcluster.host.scripts import Layout, program
+from sealcluster.host.scripts import Layout, invocation
 from sealcluster.host.uplink import FAR_UPLOADS, Uplink
 from sealcluster.host.upload import Upload
 from sealcluster.images.digest import is_hex
-from sealcluster.ssh.channel import Channel
-from sealcluster.ssh.connection import Connection
+from sealcluster.ssh.connection import Connection, is_killed
+from sealcluster.ssh.request import Request
 
 LONGEST_READ = 3600.0
 """Seconds within which a snapshot or a part must be read."""
@@ -48,11 +48,12 @@ class Transfers:
         _check([digest])
         size = (await asyncio.to_thread(source.stat)).st_size
         host, doing = self._connection.name, f"sending part {digest[:12]}"
-        script = program("send", {"R": self._layout.prefix, "cluster": cluster_id, "digest": digest, "size": size})
-        async with self._uplink.slots, self._connection.open(script, within=120 + size / SLOWEST, doing=doing) as channel:
-            verb, *words = (await self._answer(channel, doing)).split(" ")
+        script = invocation("send", {"R": self._layout.prefix, "cluster": cluster_id, "digest": digest, "size": size})
+        async with self._uplink.slots, self._connection.open(script, within=120 + size / SLOWEST, doing=doing) as request:
+            verb, *words = (await self._answer(request, doing)).split(" ")
             if verb == "have":
                 on_stored(size)
+                await request.wait_until_ended()
                 return 0
             self._check_owner(verb, words, doing)
             if verb == "busy":
@@ -61,18 +62,24 @@ class Transfers:
             if offset is None or offset > size:
                 raise TransientError(f"{doing} to host {host}: unexpected answer {verb[:40]!a}", host=host)
             on_stored(offset)
-            verdict = await Upload(channel, self._uplink, has_gzip="gzip" in words).run(source, offset, size, on_stored)
-            verb, *words = self._decoded(channel, doing, verdict).split(" ")
-        if verb == "stored":
-            return size - offset
+            verdict = await Upload(request, self._uplink, has_gzip="gzip" in words).run(source, offset, size, on_stored)
+            verb, *words = self._decoded(request, doing, verdict).split(" ")
+            if verb != "stored":
+                raise self._refusal(doing, size, verb, words)
+            await request.wait_until_ended()  # only then can the shell take another request
+        return size - offset
+
+    def _refusal(self, doing: str, size: int, verb: str, words: Sequence[str]) -> TransientError:
+        """Return the error for a part that the host has not stored."""
+        host = self._connection.name
         if verb == "short" and words:
-            raise TransientError(
+            return TransientError(
                 f"{doing} to host {host}: only {words[0]} of {size} bytes could be stored: {' '.join(words[1:])}",
                 reason=Reason.DISK_FULL,
                 host=host,
                 remedy="free disk space below /var/lib on the host",
             )
-        raise TransientError(f"{doing} to host {host}: the received data do not match the digest and were deleted", host=host)
+        return TransientError(f"{doing} to host {host}: the received data do not match the digest and were deleted", host=host)
 
     async def missing(self, digests: Sequence[str], tree: str = "") -> frozenset[str]:
         """Digests of the given ones that are missing on the host."""
@@ -80,7 +87,7 @@ class Transfers:
         if not digests:
             return frozenset()
         output = await self._connection.execute(
-            program("missing", {"R": self._layout.prefix, "tree": tree}),
+            invocation("missing", {"R": self._layout.prefix, "tree": tree}),
             "".join(f"{digest}\n" for digest in digests).encode(),
             within=60,
             doing="checking for parts",
@@ -93,33 +100,33 @@ class Transfers:
     async def read_snapshot(self, number: int, cluster_id: str) -> AsyncIterator[Database]:
         """Read a snapshot of etcd from a host of this cluster."""
         doing = f"reading snapshot {number} of etcd"
-        script = program("read_snapshot", {"R": self._layout.prefix, "cluster": cluster_id, "number": number})
-        async with self._connection.open(script, within=LONGEST_READ, doing=doing) as channel:
-            verb, *words = (await self._answer(channel, doing)).split(" ")
-            channel.pace()
+        script = invocation("read_snapshot", {"R": self._layout.prefix, "cluster": cluster_id, "number": number})
+        async with self._connection.open(script, within=LONGEST_READ, doing=doing) as request:
+            verb, *words = (await self._answer(request, doing)).split(" ")
+            request.pace()
             self._check_owner(verb, words, doing)
             size = linux.number(words[0]) if verb == "snapshot" and len(words) == 2 else None
             if size is None or not is_hex(words[1]):
                 raise self._failure(doing, "there is no such snapshot any more")
-            yield Database(size, words[1], channel.blocks())
+            yield Database(size, words[1], request.blocks())
 
     @asynccontextmanager
     async def read_content(self, digest: str, tree: str, cluster_id: str) -> AsyncIterator[AsyncIterator[bytes] | None]:
         """Read a part or a registry blob from a host of this cluster."""
         _check([digest])
         doing = f"reading part {digest[:12]}"
-        script = program("read_content", {"R": self._layout.prefix, "cluster": cluster_id, "digest": digest, "tree": tree})
-        async with self._connection.open(script, within=LONGEST_READ, doing=doing) as channel:
-            channel.pace()
-            verb, *words = (await self._answer(channel, doing)).split(" ")
+        script = invocation("read_content", {"R": self._layout.prefix, "cluster": cluster_id, "digest": digest, "tree": tree})
+        async with self._connection.open(script, within=LONGEST_READ, doing=doing) as request:
+            request.pace()
+            verb, *words = (await self._answer(request, doing)).split(" ")
             self._check_owner(verb, words, doing)
-            yield self._whole_output(channel, doing) if verb == "content" else None
+            yield self._whole_output(request, doing) if verb == "content" else None
 
     async def announce(self, fence: Fence) -> None:
         """Show a host of this cluster a generation of the records."""
         doing = "showing the generation of the records"
         values = {"R": self._layout.prefix, "cluster": fence.cluster_id, "generation": fence.generation.line if fence.generation else ""}
-        output = await self._connection.execute(program("announce", values), within=60, doing=doing)
+        output = await self._connection.execute(invocation("announce", values), within=60, doing=doing)
         verb, *words = text(output.stdout).rpartition("\n")[2].split(" ")
         self._check_owner(verb, words, doing)
         if verb == "managed":
@@ -130,7 +137,7 @@ class Transfers:
     async def read_files(self, paths: Sequence[str], cluster_id: str) -> dict[str, str]:
         """Read small files from a host of this cluster. No error quotes the output."""
         doing = "reading files"
-        script = program("read_files", {"R": self._layout.prefix, "cluster": cluster_id, "paths": list(paths)})
+        script = invocation("read_files", {"R": self._layout.prefix, "cluster": cluster_id, "paths": list(paths)})
         output = await self._connection.execute(script, within=60, doing=doing)
         lines = [line.split(" ") for line in text(output.stdout).split("\n")]
         self._check_owner(lines[-1][0], lines[-1][1:], doing)
@@ -147,7 +154,7 @@ class Transfers:
         """Run Helm or Kustomize in a temporary copy of an image on a host of this cluster. No error quotes the output."""
         doing = "rendering an add-on"
         archives = b"".join([*parts, _archive([*files, File(".command", command.encode())])])
-        script = program("render", {"R": self._layout.prefix, "cluster": cluster_id})
+        script = invocation("render", {"R": self._layout.prefix, "cluster": cluster_id})
         output = await self._connection.execute(script, archives, within=300 + len(archives) / SLOWEST, doing=doing)
         first_line, _, rest = output.stdout.lstrip().partition(b"\n")
         verb, *words = decode_printable(first_line).split(" ")
@@ -157,22 +164,21 @@ class Transfers:
         printed, _, errors = rest.rpartition(b"\n=errors\n")
         return JobResult(output.rc, self._connection.redact(decode_log(errors), cut=True), printed.decode(errors="replace"))
 
-    async def _whole_output(self, channel: Channel, doing: str) -> AsyncIterator[bytes]:
+    async def _whole_output(self, request: Request, doing: str) -> AsyncIterator[bytes]:
         """Yield the rest of the output. Raises TransientError for a lost connection, which must not pass for damaged content."""
-        async for block in channel.blocks():
+        async for block in request.blocks():
             yield block
-        if channel.rc is None or channel.rc < 0:
+        if request.rc is None or is_killed(request.rc):
             raise self._failure(doing, "connection lost", reason=Reason.HOST_UNREACHABLE)
 
-    async def _answer(self, channel: Channel, doing: str) -> str:
-        return self._decoded(channel, doing, await channel.line())
+    async def _answer(self, request: Request, doing: str) -> str:
+        return self._decoded(request, doing, await request.line())
 
-    def _decoded(self, channel: Channel, doing: str, line: bytes | None) -> str:
-        """Return the line as text. Without one, raise the reason why the channel has closed."""
+    def _decoded(self, request: Request, doing: str, line: bytes | None) -> str:
+        """Return the line as text. Without one, raise the reason why the script has ended."""
         if line is not None:
             return decode_printable(line)
-        self._connection.require_started(channel, doing)
-        stderr = self._connection.stderr_of(channel)[-500:].strip()
+        stderr = self._connection.stderr_of(request)[-500:].strip()
         raise self._failure(doing, stderr or "connection lost", reason=Reason.HOST_UNREACHABLE)
 
     def _check_owner(self, verb: str, words: Sequence[str], doing: str) -> None:

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from sealcluster.core.ports import OnStored
 from sealcluster.host.uplink import Frame, Uplink
-from sealcluster.ssh.channel import Channel
 from sealcluster.ssh.connection import INPUT_BLOCK
+from sealcluster.ssh.request import Request
 
 SAMPLE = 4 << 10
 """Pieces of this size, from all over a frame, show whether it is worth compressing. The layers of container images are compressed already."""
@@ -19,14 +19,14 @@ WORTHWHILE = 0.95
 
 
 class Upload:
-    """One part on its way through a channel. `has_gzip`: the host can unpack compressed frames."""
+    """One part on its way to the script of a request. `has_gzip`: the host can unpack compressed frames."""
 
-    def __init__(self, channel: Channel, uplink: Uplink, *, has_gzip: bool) -> None:
-        self._channel, self._uplink, self._has_gzip = channel, uplink, has_gzip
+    def __init__(self, request: Request, uplink: Uplink, *, has_gzip: bool) -> None:
+        self._request, self._uplink, self._has_gzip = request, uplink, has_gzip
         self._unconfirmed: deque[Frame] = deque()
 
     async def run(self, source: Path, offset: int, size: int, on_stored: OnStored) -> bytes | None:
-        """Send the file from `offset` on. Returns the host's verdict, which may come early, or None if the channel has closed."""
+        """Send the file from `offset` on. Returns the host's verdict, which may come early, or None if the script has ended without one."""
         writing = asyncio.create_task(self._write(source, offset, size))
         reading = asyncio.create_task(self._read(on_stored))
         try:
@@ -42,7 +42,7 @@ class Upload:
             await asyncio.gather(writing, reading, return_exceptions=True)
 
     async def _read(self, on_stored: OnStored) -> bytes | None:
-        while (line := await self._channel.line()) == b"got" and self._unconfirmed and self._unconfirmed[0].end:
+        while (line := await self._request.line()) == b"got" and self._unconfirmed and self._unconfirmed[0].end:
             frame = self._unconfirmed.popleft()
             frame.confirmed()
             on_stored(frame.end)
@@ -56,11 +56,10 @@ class Upload:
             kind, data = await asyncio.to_thread(_pack, source, offset, count, self._uplink.level if self._has_gzip else 0)
             offset += count
             frame.leaves(len(data), offset)
-            await self._channel.write(f"{kind} {len(data)}\n".encode())
+            await self._request.write(f"{kind} {len(data)}\n".encode())
             for at in range(0, len(data), INPUT_BLOCK):
-                await self._channel.write(data[at : at + INPUT_BLOCK])
-        await self._channel.write(b"end\n")
-        self._channel.end_input()
+                await self._request.write(data[at : at + INPUT_BLOCK])
+        await self._request.write(b"end\n")
 
 
 def _pack(source: Path, offset: int, count: int, level: int) -> tuple[str, bytes]:

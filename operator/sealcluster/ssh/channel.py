@@ -1,16 +1,14 @@
-"""One command on a host: bounded output, lines as they arrive, input with back pressure."""
+"""One SSH session: input with back pressure, and output that goes to its current reader."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Callable
+from collections.abc import Callable
 from contextlib import suppress
 
 import asyncssh
 
 STDERR_LIMIT = 64 << 10
-PACE = 1 << 20
-"""Bytes of unread output from which a paced command has to wait."""
 
 Clock = Callable[[], float]
 
@@ -19,28 +17,31 @@ class TooMuchOutput(Exception):
     """The command exceeded its output limit; its channel was closed."""
 
 
-class Channel(asyncssh.SSHClientSession[bytes]):
-    """Collects the output that a command prints after its mark line. asyncssh creates it and calls its callbacks."""
+def append_errors(errors: bytearray, data: bytes) -> None:
+    """Append to a buffer of which only the end matters, and keep it small."""
+    errors += data
+    if len(errors) > 3 * STDERR_LIMIT:
+        del errors[: -2 * STDERR_LIMIT]
 
-    def __init__(self, mark: bytes, clock: Clock, output_limit: int, noise_limit: int) -> None:
-        self._mark = b"\n" + mark + b"\n"
-        self._clock = clock
-        self._output_limit = output_limit
+
+class Channel(asyncssh.SSHClientSession[bytes]):
+    """The session of one command. asyncssh creates it and calls its callbacks."""
+
+    def __init__(self, noise_limit: int) -> None:
         self._noise_limit = noise_limit
-        self._out = bytearray()
-        self._read = 0
         self._changed = asyncio.Event()
         self._writable = asyncio.Event()
         self._writable.set()
-        self.closed = False
-        """Whether the command has ended or the connection is lost."""
         self._aborted = False
         self._excess = False
-        self._paced = False
         self._chan: asyncssh.SSHClientChannel[bytes] | None = None
+        self.reader: Callable[[bytes], None] = self._keep_noise
+        """Gets each piece of standard output."""
+        self.noise = bytearray()
+        """The output from before the first other reader, such as that of shell start-up files."""
         self.stderr = bytearray()
-        self.started_at: float | None = None
-        """Time at which the mark arrived; None if the script has not started."""
+        self.closed = False
+        """Whether the command has ended or the connection is lost."""
         self.rc: int | None = None
         """Exit code; negative if a signal killed the command; None after the end if the connection was lost."""
 
@@ -55,28 +56,15 @@ class Channel(asyncssh.SSHClientSession[bytes]):
     def data_received(self, data: bytes, datatype: asyncssh.DataType) -> None:
         """Called for each piece of output."""
         if datatype == asyncssh.EXTENDED_DATA_STDERR:
-            self.stderr += data
-            if len(self.stderr) > 2 * STDERR_LIMIT:
-                del self.stderr[: len(self.stderr) - STDERR_LIMIT]
-            self._changed.set()
-            return
-        self._out += data
-        if self.started_at is None:
-            self._find_mark()
-        limit = self._noise_limit if self.started_at is None else self._output_limit
-        if self._paced:
-            if len(self._out) >= PACE and self._chan is not None:
-                self._chan.pause_reading()
-        elif len(self._out) > limit and not self._excess:
-            self._excess = True
-            self.abort()
+            append_errors(self.stderr, data)
+        elif not self._excess:
+            self.reader(data)
         self._changed.set()
 
-    def _find_mark(self) -> None:
-        at = self._out.find(self._mark)
-        if at >= 0:
-            self.started_at = self._clock()
-            del self._out[: at + len(self._mark)]
+    def _keep_noise(self, data: bytes) -> None:
+        self.noise += data
+        if len(self.noise) > self._noise_limit:
+            self.refuse_output()
 
     def exit_status_received(self, status: int) -> None:
         """Called when the command exited."""
@@ -115,70 +103,32 @@ class Channel(asyncssh.SSHClientSession[bytes]):
             with suppress(OSError):  # the host has closed the channel, which its reader learns
                 self._chan.write(data)
 
-    def end_input(self) -> None:
-        """Send end-of-file."""
-        if not self.closed and self._chan is not None:
-            with suppress(OSError):  # the host has closed the channel, which its reader learns
-                self._chan.write_eof()
+    def pause_output(self) -> None:
+        """Make the command wait with further output."""
+        if self._chan is not None:
+            self._chan.pause_reading()
 
-    async def line(self) -> bytes | None:
-        """The next output line of the script without its line break; None at the end of the output."""
-        while True:
-            if self.started_at is not None:
-                at = self._out.find(b"\n", self._read)
-                if at >= 0:
-                    line = bytes(self._out[self._read : at])
-                    self._read = at + 1
-                    return line
-            if self.closed:
-                return None
-            self._changed.clear()
-            await self._changed.wait()
+    def resume_output(self) -> None:
+        """Take further output again."""
+        if self._chan is not None:
+            self._chan.resume_reading()
 
-    def pace(self) -> None:
-        """From now on, the command may print without limit, but only as fast as `blocks` is read."""
-        self._paced = True
-
-    async def blocks(self) -> AsyncIterator[bytes]:
-        """The rest of the output, in blocks as they arrive."""
-        while True:
-            if block := bytes(self._out[self._read :]):
-                self._out.clear()
-                self._read = 0
-                if self._chan is not None:
-                    self._chan.resume_reading()
-                yield block
-            elif self.closed:
-                return
-            else:
-                self._changed.clear()
-                await self._changed.wait()
+    def refuse_output(self) -> None:
+        """Close the channel, because the command prints too much."""
+        self._excess = True
+        self.abort()
 
     def count_before_start(self, text: bytes) -> int:
-        """How often this text was printed before the script started."""
-        return self.stderr.count(text) + (self._out.count(text) if self.started_at is None else 0)
+        """Return how often this text is among the noise and the errors."""
+        return self.stderr.count(text) + self.noise.count(text)
 
-    async def wait_before_start(self, condition: Callable[[], bool]) -> None:
-        """Wait until the condition is true, the script starts, or the command ends."""
-        while not self.closed and self.started_at is None and not condition():
-            self._changed.clear()
-            await self._changed.wait()
-
-    async def wait_until_closed(self) -> None:
-        """Wait until the channel is closed. Raises TooMuchOutput."""
-        while not self.closed:
+    async def wait_until(self, condition: Callable[[], bool]) -> None:
+        """Wait until the condition is true or the channel is closed. Raises TooMuchOutput."""
+        while not (self._excess or self.closed or condition()):
             self._changed.clear()
             await self._changed.wait()
         if self._excess:
             raise TooMuchOutput
-
-    def output(self) -> bytes:
-        """The script's output that `line` has not returned."""
-        return bytes(self._out[self._read :]) if self.started_at is not None else b""
-
-    def noise(self) -> bytes:
-        """The output of a command whose script never started."""
-        return bytes(self._out) if self.started_at is None else b""
 
     def abort(self) -> None:
         """Close without waiting. This does not kill the remote command: SSH has no reliable way to do so.

@@ -1,8 +1,9 @@
-"""Runs scripts as root on one host: starts them, answers sudo, sends input and reads output."""
+"""Runs scripts as root on one host: starts shells, answers sudo, and gives each script a shell of its own."""
 
 from __future__ import annotations
 
 import asyncio
+import math
 import re
 import time
 from collections.abc import AsyncIterator, Callable, Iterator
@@ -17,7 +18,7 @@ from sealcluster.core.paths import PATH
 from sealcluster.core.ports import Bastion, HostTarget
 from sealcluster.core.redact import Redactor, decode_log
 from sealcluster.ssh.channel import STDERR_LIMIT, Channel, Clock, TooMuchOutput
-from sealcluster.ssh.command import Become, Command, compose, compose_spare, script_line
+from sealcluster.ssh.command import READY, Become, Command, compose
 from sealcluster.ssh.errors import (
     LINK_ERRORS,
     connection_lost,
@@ -26,9 +27,11 @@ from sealcluster.ssh.errors import (
     sudo_refused,
     unreachable,
 )
+from sealcluster.ssh.idle_shells import IdleShells
 from sealcluster.ssh.link import Link
+from sealcluster.ssh.request import Request
 from sealcluster.ssh.settings import SshCounters, SshSettings
-from sealcluster.ssh.spare_shells import Shell, SpareShells
+from sealcluster.ssh.shell import Script, Shell
 
 INPUT_BLOCK = 255 << 10
 BUSY_PAUSE = 0.2
@@ -45,6 +48,16 @@ class Output:
     stderr: str
     sent: float
     started: float
+
+    @property
+    def was_killed(self) -> bool:
+        """Whether a signal has ended the script or its shell."""
+        return is_killed(self.rc)
+
+
+def is_killed(rc: int) -> bool:
+    """Return True if this exit code stands for a signal."""
+    return not 0 <= rc <= 128
 
 
 class Connection:
@@ -69,10 +82,9 @@ class Connection:
         self._settings, self._clock, self._path = settings, clock, path
         self._become = Become.of(target.credentials)
         self._terminal = False
-        self._sudo_needs_no_terminal = False
-        """True if sudo has accepted a command without a terminal. Then no command needs one."""
+        self._round_trip = math.inf
         self._channels = asyncio.Semaphore(settings.channels)
-        self.spares = SpareShells(settings, self._start_spare)
+        self._idle = IdleShells(settings.shell_idle)
         c = target.credentials
         self.redact = Redactor((c.password, c.private_key, c.passphrase, c.become_password))
 
@@ -84,169 +96,181 @@ class Connection:
         """`host_key` of each jump host, beginning with the one next to the host."""
         return (self._bastion.link.host_key, *self._bastion.bastion_keys) if self._bastion is not None else ()
 
+    @property
+    def is_distant(self) -> bool:
+        """Whether even the shortest round trip was long."""
+        return self._settings.distant <= self._round_trip < math.inf
+
     async def close(self) -> None:
         """Close for good."""
-        self.spares.discard()
+        self._idle.end()
         await self.link.close()
 
     async def execute(
         self,
-        script: str,
+        script: Script | str,
         stdin: bytes = b"",
         *,
         within: float,
         doing: str = "running a script",
         on_line: Callable[[str], None] | None = None,
+        alone: bool = False,
     ) -> Output:
-        """Run a script to its end. The script is sent as an argument, so it must not contain secrets; `stdin` may.
+        """Run a script to its end; `open` explains the arguments.
 
         `on_line` gets each complete line as it arrives, and the output has only the rest. A script that still runs after
         `within` seconds keeps running, and this call raises TransientError.
         """
-        async with self.open(script, within=within, doing=doing, size=len(stdin)) as channel:
-            sent = self._clock()
-            sending = asyncio.ensure_future(_send(channel, stdin))
-            try:
-                if on_line is not None:
-                    while (line := await channel.line()) is not None:
-                        on_line(line.decode(errors="backslashreplace"))
-                await channel.wait_until_closed()
-            finally:
-                sending.cancel()
-                await asyncio.gather(sending, return_exceptions=True)
-        self.require_started(channel, doing)
-        if channel.rc is None:
+        async with self.open(script, stdin, within=within, doing=doing, alone=alone) as request:
+            if on_line is not None:
+                while (line := await request.line()) is not None:
+                    on_line(line.decode(errors="backslashreplace"))
+            await request.wait_until_ended()
+        if request.rc is None:
             raise connection_lost(self.name, doing)
-        return Output(channel.rc, channel.output(), self.stderr_of(channel), sent, channel.started_at or sent)
+        return Output(request.rc, request.output(), self.stderr_of(request), request.sent_at, request.started_at or request.sent_at)
 
-    def stderr_of(self, channel: Channel) -> str:
-        """The end of the command's standard error, without secrets."""
-        stderr = bytes(channel.stderr[-STDERR_LIMIT:])
+    def stderr_of(self, source: Request | Channel) -> str:
+        """Return the end of the standard error, without secrets."""
+        stderr = bytes(source.stderr[-STDERR_LIMIT:])
         return self.redact(decode_log(_PROMPT.sub(b"", stderr)), cut=len(stderr) == STDERR_LIMIT)
 
-    def require_started(self, channel: Channel, doing: str) -> None:
-        """Raise an error if the script never started: sudo refused, no usable shell, or connection lost."""
-        if channel.started_at is not None:
-            return
-        if channel.rc is None:
-            raise connection_lost(self.name, doing)
-        output = (self.stderr_of(channel).strip() or self.redact(decode_log(channel.noise())).strip())[-2000:]
-        raise not_started(self.name, self._user, channel.rc, output, with_sudo=self._become.sudo)
-
     @asynccontextmanager
-    async def open(self, script: str, *, within: float, doing: str, size: int | None = None) -> AsyncIterator[Channel]:
-        """Start a script and yield its channel. `within` limits the total time, including the caller's block."""
-        channel: Channel | None = None
+    async def open(
+        self, script: Script | str, stdin: bytes | None = None, *, within: float, doing: str, alone: bool = False
+    ) -> AsyncIterator[Request]:
+        """Start a script and yield its request. `within` limits the total time, including the caller's block.
+
+        Without `stdin`, the script reads what the caller writes, and never gets an end-of-file. A script may start twice if the
+        connection breaks, unless it runs `alone`: then it gets a new shell, which ends with it and does not stop it for a silent link.
+        """
+        pieces = (script,) if isinstance(script, str) else script
+        has_started = False
         with self.link.used():
             try:
                 async with asyncio.timeout(within), self._channels:
-                    terminal = self._terminal  # another command may change it in the meantime
-                    channel = await self._start(script, doing, size, terminal)
-                    if not terminal and await self._wants_terminal(channel):
-                        self._terminal = True
-                        channel = await self._start(script, doing, size, True)
-                    self.spares.began(self.link.live if self._needs_no_terminal else None)
-                    try:
-                        yield channel
-                    finally:
-                        self.spares.ended()
+                    while not has_started:
+                        live, shell = await self._find_shell(doing, alone=alone)
+                        async with self._submitted(live, shell, pieces, stdin) as request:
+                            await request.wait_until_started()
+                            has_started = request.started_at is not None
+                            if has_started:
+                                yield request
+                            elif shell.requests == 1:  # an older shell may have ended while it waited, so another one is tried
+                                raise self._failure_to_start(request, doing)
             except TooMuchOutput:
                 raise output_limit_exceeded(self.name, doing, self._settings.output_limit) from None
             except TimeoutError:
-                kind = HostAnswers if channel is not None and channel.started_at is not None else TransientError
+                kind = HostAnswers if has_started else TransientError
                 raise unreachable(self.name, self.link.where, f"{doing} did not finish within {within:g} s", kind) from None
-            finally:
-                if channel is not None:
-                    channel.abort()
 
-    @property
-    def _needs_no_terminal(self) -> bool:
-        return not self._become.sudo or self._sudo_needs_no_terminal
+    def _failure_to_start(self, request: Request, doing: str) -> TransientError:
+        """Return the error for a new shell that has ended before its first script."""
+        errors = self.stderr_of(request).strip()[-2000:]
+        if request.rc is None or not errors:
+            return connection_lost(self.name, doing)
+        return unreachable(self.name, self.link.where, f"the shell ended before {doing}: {errors}", HostAnswers)
 
-    async def _wants_terminal(self, channel: Channel) -> bool:
-        """Whether sudo refused because there is no terminal."""
-        if self._needs_no_terminal:
-            return False
-        await channel.wait_before_start(lambda: False)
-        self._sudo_needs_no_terminal = channel.started_at is not None
-        return channel.started_at is None and b"you must have a tty" in channel.stderr
+    @asynccontextmanager
+    async def _submitted(
+        self, live: asyncssh.SSHClientConnection, shell: Shell, script: Script, stdin: bytes | None
+    ) -> AsyncIterator[Request]:
+        """Give the shell a script and its input. Afterwards, the shell waits for the next one only if nothing went wrong."""
+        self.commands += 1
+        self._counters.commands += 1
+        sending: asyncio.Task[None] | None = None
+        is_reusable = False
+        try:
+            request = shell.submit(script, None if stdin is None else len(stdin))
+            if stdin:
+                sending = asyncio.create_task(_send(request, stdin))
+            yield request
+            if request.started_at is not None:
+                self._round_trip = min(self._round_trip, max(0.0, request.started_at - request.sent_at))
+            is_reusable = request.is_answered and (sending is None or sending.done())
+        finally:
+            if is_reusable:
+                self._idle.keep(live, shell)
+            else:
+                shell.end()
+            if sending is not None and not sending.done():
+                sending.cancel()
+                await asyncio.wait([sending])
 
-    async def _start(self, script: str, doing: str, size: int | None, terminal: bool) -> Channel:
+    async def _find_shell(self, doing: str, *, alone: bool) -> tuple[asyncssh.SSHClientConnection, Shell]:
+        """Return a shell that waits, or else a new one, and its connection."""
         retried = False
         while True:
             live = await self.link.connected()
-            if (spare := await self.spares.take(live)) is not None:
-                self._count_command()
-                spare[0].send(script_line(script, spare[1], self._path))
-                return spare[0]
-            command = compose(script, self._become, terminal=terminal, size=size, path=self._path)
+            if alone:
+                self._idle.end()  # they may hold the only sessions that sshd allows
+            if (shell := self._idle.take(live)) is not None:
+                return live, shell
             try:
-                channel = await self._session(live, command, terminal=terminal)
+                return live, await self._start_shell(live, doing, alone=alone)
             except LINK_ERRORS as error:
-                # No command ran yet, so a retry is safe.
+                # No script ran yet, so a retry is safe.
                 if isinstance(error, asyncssh.ChannelOpenError) and not live.is_closed() and self.link.shared:
-                    await asyncio.sleep(BUSY_PAUSE)  # the server allows fewer sessions than we use: wait until one of ours ends
+                    await asyncio.sleep(BUSY_PAUSE)  # the server allows fewer sessions than we use: wait until one of ours is free
                     continue
                 self.link.drop(live)
                 if retried:
                     raise connection_lost(self.name, doing) from error
                 retried = True
-                continue
-            self._count_command()
+
+    async def _start_shell(self, live: asyncssh.SSHClientConnection, doing: str, *, alone: bool) -> Shell:
+        """Start a root shell. Raises an error if sudo refuses, if there is no usable shell, or if the connection is lost."""
+        terminal = self._terminal  # another command may change it in the meantime
+        command = compose(self._become, terminal=terminal)
+        channel = Channel(self._settings.noise_limit)
+        with _aborted_on_error(channel):
+            await self._open_session(live, channel, command, terminal=terminal)
             await self._answer_sudo(channel, command)
-            return channel
+        if channel.count_before_start(READY):
+            return Shell(channel, self._settings, self._clock, self._path, is_single=alone)
+        if self._become.sudo and not terminal and b"you must have a tty" in channel.stderr:
+            self._terminal = True
+            return await self._start_shell(live, doing, alone=alone)
+        if channel.rc is None:
+            raise connection_lost(self.name, doing)
+        output = (self.stderr_of(channel).strip() or self.redact(decode_log(bytes(channel.noise))).strip())[-2000:]
+        raise not_started(self.name, self._user, channel.rc, output, with_sudo=self._become.sudo)
 
-    def _count_command(self) -> None:
-        self.commands += 1
-        self._counters.commands += 1
-
-    async def _session(self, live: asyncssh.SSHClientConnection, command: Command, *, terminal: bool) -> Channel:
-        """Open a channel and start the command in it."""
-        began, settings = time.monotonic(), self._settings
-        channel = Channel(command.mark, self._clock, settings.output_limit, settings.noise_limit)
+    async def _open_session(self, live: asyncssh.SSHClientConnection, channel: Channel, command: Command, *, terminal: bool) -> None:
+        """Open the channel and start the command in it."""
+        began = time.monotonic()
 
         def session() -> Channel:
-            self.spares.measured(time.monotonic() - began)  # the host has confirmed the channel
+            self._round_trip = min(self._round_trip, time.monotonic() - began)  # the host has confirmed the channel
             return channel
 
         # asyncssh forgets a channel whose opening is cancelled, and the host would count it towards its MaxSessions for ever.
         opening = asyncio.ensure_future(live.create_session(session, command.line, encoding=None, term_type="dumb" if terminal else None))
         opening.add_done_callback(_take_error)
-        with _aborted_if_cancelled(channel):
-            await asyncio.shield(opening)
-        return channel
-
-    async def _start_spare(self, live: asyncssh.SSHClientConnection) -> Shell:
-        command = compose_spare(self._become)
-        channel = await self._session(live, command, terminal=False)
-        await self._answer_sudo(channel, command)
-        return channel, command
+        await asyncio.shield(opening)
 
     async def _answer_sudo(self, channel: Channel, command: Command) -> None:
-        """Answer sudo's password prompt once, then wait until the terminal is ready."""
-        prompt = command.prompt
-        with _aborted_if_cancelled(channel):
-            if prompt:
-                await channel.wait_before_start(
-                    lambda: channel.count_before_start(prompt) > 0 or bool(command.ready and channel.count_before_start(command.ready))
-                )
-                if channel.count_before_start(prompt):
-                    await channel.write(f"{self._become.password}\n".encode())
-                    await channel.wait_before_start(
-                        lambda: channel.count_before_start(prompt) > 1 or bool(command.ready and channel.count_before_start(command.ready))
-                    )
-                if channel.count_before_start(prompt) > 1:
-                    channel.abort()
-                    raise sudo_refused(self.name, self._user, 1, "wrong password")
-            if command.ready:
-                await channel.wait_before_start(lambda: channel.count_before_start(command.ready) > 0)
+        """Answer sudo's password prompt once, and wait until the root shell is ready or the command has ended."""
+
+        def is_ready() -> bool:
+            return channel.count_before_start(READY) > 0
+
+        def prompts() -> int:
+            return channel.count_before_start(command.prompt) if command.prompt else 0
+
+        await channel.wait_until(lambda: is_ready() or prompts() > 0)
+        if prompts():
+            await channel.write(f"{self._become.password}\n".encode())
+            await channel.wait_until(lambda: is_ready() or prompts() > 1)
+        if prompts() > 1:
+            raise sudo_refused(self.name, self._user, 1, "wrong password")
 
 
 @contextmanager
-def _aborted_if_cancelled(channel: Channel) -> Iterator[None]:
+def _aborted_on_error(channel: Channel) -> Iterator[None]:
     try:
         yield
-    except asyncio.CancelledError:
+    except BaseException:
         channel.abort()
         raise
 
@@ -257,7 +281,6 @@ def _take_error(opening: asyncio.Future[Any]) -> None:
         opening.exception()
 
 
-async def _send(channel: Channel, data: bytes) -> None:
+async def _send(request: Request, data: bytes) -> None:
     for at in range(0, len(data), INPUT_BLOCK):
-        await channel.write(data[at : at + INPUT_BLOCK])
-    channel.end_input()
+        await request.write(data[at : at + INPUT_BLOCK])

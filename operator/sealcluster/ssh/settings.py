@@ -33,10 +33,12 @@ class SshSettings:
     """A connection is closed after being unused for this long."""
     distant: float = 0.02
     """A host counts as distant from this round-trip time on."""
-    spare_shells: int = 2
-    """Shells that wait on a busy, distant host for the next commands. With `channels`, they make up sshd's 10 sessions."""
-    spare_idle: float = 5.0
-    """These shells end when no command has run for this long."""
+    shell_idle: float = 10.0
+    """When no command has ended for this long, all waiting shells of a connection but one end."""
+    shell_life: float = 1800.0
+    """A shell of this age gets no further request, so that a change of sudo's rules takes effect."""
+    shell_patience: float = 180.0
+    """A shell ends by itself once the connection has been silent for this long, at the latest after twice that time."""
     output_limit: int = 16 << 20
     """Maximum output of a command. A host must not fill our memory."""
     noise_limit: int = 256 << 10

@@ -63,8 +63,22 @@ def test_three_masters_and_two_workers_from_bare_machines_by_kubectl_apply(manag
         or "bootstraptoken" not in status["clusterfile"].lower()
     )
 
+    _is_a_quiet_guest(here)
     _is_hardened(here, cluster)
     _nothing_to_do(here)
+
+
+def _is_a_quiet_guest(here):
+    """sudo's own log is short and has no script, and the system's journal tells what was done."""
+    machines = here.site.lab.machines.values()
+    logs = [log for machine in machines if (log := machine.exec("cat /var/log/sudo.log", check=False).stdout)]
+    print("bytes in sudo's logs:", *map(len, logs))  # noqa: T201 -- a measurement
+    assert logs
+    assert all(len(log) < 100_000 and b"SealCluster" in log and b"/var/lib" not in log for log in logs)
+    for machine in machines:
+        assert re.search(
+            rb"(?m)^cluster ha, step \S*kubeadm-\S+, attempt \d+: done$", machine.exec("journalctl -t sealcluster -o cat").stdout
+        )
 
 
 def _is_hardened(here, cluster):

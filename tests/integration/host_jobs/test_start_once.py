@@ -1,6 +1,7 @@
 """A job starts once, is found again, and its end is read rather than repeated."""
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 
@@ -8,6 +9,7 @@ from sealcluster.core.errors import TransientError
 from sealcluster.core.ops import Job
 from sealcluster.core.ports import FactsQuery
 from sshkit.jobs import COUNT, runs, until
+from sshkit.logins import eventually
 from sshkit.machine import OURS, job
 
 
@@ -109,3 +111,14 @@ async def test_a_job_whose_directory_would_be_anothers_is_refused_and_reads_noth
         await m1.port().run(Job("step", f"{short}2", m1.shell(COUNT), 60), 1, OURS)
     assert runs(m1) == 0
     assert (m1.box.state / "journal").read_text() == journal
+
+
+async def test_each_job_leaves_one_line_for_the_journal_of_the_system(m1):
+    for step, script in (("first", "echo words; exit 3"), ("second", "true"), ("second", "true")):
+        await m1.port().run(job(m1.shell(script), step), 2, replace(OURS, cluster_name="shop"))
+    console = m1.box.units / "console"
+    await eventually(lambda: "second" in console.read_text())
+    assert console.read_text().splitlines() == [
+        "cluster shop, step first, attempt 2: failed with exit code 3",
+        "cluster shop, step second, attempt 2: done",
+    ]

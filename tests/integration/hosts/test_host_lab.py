@@ -9,6 +9,7 @@ import time
 
 import pytest
 
+from labkit.product import wait_for
 from sealab.gobuild import binary
 from sealab.machines import MachineSpec
 from sealcluster.core.errors import TerminalError, TransientError
@@ -20,6 +21,8 @@ from sealcluster.render.kubeadm.documents import render_csr
 from sealcluster.render.kubeadm.inputs import NodeInputs
 from sealcluster.render.kubeconfig import admin_kubeconfig
 from sealcluster.rules.certificates import authority_files, parse_requests
+from sealcluster.ssh.pool import Pool
+from sealcluster.ssh.settings import SshSettings
 from sshkit.machine import job
 from unit.render.kubeadm_cases import cluster
 
@@ -117,6 +120,54 @@ async def test_sudo_that_wants_a_terminal(lab, hosts, tmp_path):
         assert await port.send(hashlib.sha256(part.read_bytes()).hexdigest(), part, FENCE.cluster_id) == 400_000
     finally:
         machine.exec("rm /etc/sudoers.d/zz-tty")
+
+
+@pytest.mark.parametrize("name", ["m1", "ops"])
+async def test_sudo_with_a_terminal_of_its_own_ends_although_input_is_unread(lab, name):
+    """With a terminal as its input, sudo would try for ever to pass that input on."""
+    machine, pool = lab.machines[name], Pool()
+    machine.exec("echo 'Defaults requiretty, use_pty' >/etc/sudoers.d/zz-tty && chmod 440 /etc/sudoers.d/zz-tty")
+    try:
+        connection = pool.connection(target(machine))
+        for script in ("sleep 0.5", "cat >/dev/null"):
+            async with connection.open(script, within=60, doing="uploading") as request:
+                await request.write(bytes(200_000))
+        assert (await connection.execute("sleep 0.5; exit 3", bytes(200_000), within=60, alone=True)).rc == 3
+        await until_no_shell_is_left(machine)
+    finally:
+        await pool.close()
+        machine.exec("rm /etc/sudoers.d/zz-tty")
+
+
+@pytest.mark.parametrize("name", ["m1", "ops"])
+@pytest.mark.parametrize("rule", ["!requiretty", "requiretty, use_pty"])
+async def test_behind_a_cut_link_our_shell_ends_and_a_job_goes_on(lab, fault, name, rule):
+    machine, hosts = lab.machines[name], SshHosts(SshSettings(shell_patience=3, keepalive_interval=0.5))
+    machine.exec(f"echo 'Defaults {rule}' >/etc/sudoers.d/zz-tty && chmod 440 /etc/sudoers.d/zz-tty")
+    step = unique("cut")
+    wanted = job(script(machine, f"touch /work/{step}; until [ -e /work/{step}.go ]; do sleep 0.1; done; echo end"), step)
+    try:
+        running = asyncio.ensure_future((await claimed(hosts, machine)).run(wanted, 1, FENCE))
+        await until(machine, f"/work/{step}")
+        fault.cut(lab, machine)
+        try:
+            await until_no_shell_is_left(machine)
+        finally:
+            fault.heal(lab, machine)
+            machine.exec(f"touch /work/{step}.go")
+        assert (await running).log == "end"
+        told = f"cluster c1, step {step}, attempt 1: done"
+        await asyncio.to_thread(wait_for, "the job's line", lambda: told.encode() in machine.exec("journalctl -t sealcluster").stdout, 30)
+    finally:
+        await hosts.close()
+        machine.exec("rm /etc/sudoers.d/zz-tty")
+
+
+async def until_no_shell_is_left(machine):
+    def is_clear():
+        return not machine.exec("pgrep -x sudo; pgrep -f 'awaits its [r]equests'", check=False).stdout
+
+    await asyncio.to_thread(wait_for, "the end of sudo and of our shells", is_clear, 45)
 
 
 async def test_started_five_times_at_once_it_runs_once(lab, hosts):

@@ -15,6 +15,7 @@ from sealcluster.core.network_facts import Canary, NetworkQuery
 from sealcluster.core.ports import FactsQuery
 from sealcluster.core.symptoms import Part, symptoms
 from sealcluster.host.facts import facts_script, parse_facts
+from sealcluster.ssh.shell import text_of
 from sshkit.sandbox import Sandbox, wait_for
 
 POD = FactsQuery(pod=True)
@@ -31,7 +32,7 @@ class Host(Sandbox):
         return file
 
     def facts(self, query):
-        script = facts_script(self.layout, query, "n0n").encode()
+        script = text_of(facts_script(self.layout, query, "n0n")).encode()
         done = subprocess.run(["sh"], input=script, env={"PATH": self.layout.path}, capture_output=True, timeout=50, check=True)
         return parse_facts(done.stdout, "n0n", query, time.time(), time.time())
 

@@ -12,6 +12,7 @@ from sealcluster.core.reach import Reply
 from sealcluster.engine.monitors.reach import BATCH, SECOND_WAIT
 from sealcluster.host.reach import parse_replies, ports_script
 from sealcluster.host.scripts import Layout
+from sealcluster.ssh.shell import text_of
 
 __all__ = ["pair"]
 pytestmark = pytest.mark.lab
@@ -27,7 +28,7 @@ def _nft():
 def replies(host, root, *ports, seconds=2, **env):
     """Runs the script with a read-only root file system."""
     endpoints = [(PEER, port) for port in ports]
-    script = ports_script(Layout(str(root)), endpoints, seconds)
+    script = text_of(ports_script(Layout(str(root)), endpoints, seconds))
     read_only = ("unshare", "--mount", "sh", "-c", 'mount -o remount,bind,ro / && exec "$@"', "sh")
     variables = (f"{name}={value}" for name, value in env.items())
     return parse_replies(run("ip", "netns", "exec", host, *read_only, "env", *variables, "/bin/sh", "-c", script).encode(), endpoints)

@@ -16,8 +16,7 @@ async def server(tmp_path):
 
 @pytest.fixture
 async def pool():
-    # On a busy machine, loopback would otherwise count as distant, and get spare shells.
-    pool = Pool(SshSettings(connect_timeout=5, login_timeout=5, distant=5))
+    pool = Pool(SshSettings(connect_timeout=5, login_timeout=5))
     yield pool
     await pool.close()
 

@@ -37,7 +37,7 @@ def test_the_wrapper_saves_the_unit_log_of_a_failed_job(tmp_path, script, watche
     (job / "run").write_text(script + "\n")
     shared = {"R": str(tmp_path), "step": "step", "digest": "d", "attempt": 1, "seconds": 60, "final": False, "d": str(job), "flush": True}
     path = f"{tools}:/usr/sbin:/usr/bin:/sbin:/bin"
-    wrapper = program("wrapper", {**shared, "PATH": path, "watched": watched})
+    wrapper = program("wrapper", {**shared, "PATH": path, "watched": watched, "cluster": "c", "steps": "step"})
     subprocess.run(["sh"], input=wrapper.encode() if isinstance(wrapper, str) else wrapper, check=True, timeout=30)
     assert (job / "rc").read_text().split()[0] == script.split()[1]
     assert (job / "unit.log").exists() == kept

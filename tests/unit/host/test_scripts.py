@@ -102,6 +102,14 @@ def test_shellcheck_finds_nothing(name):
     assert not (found := shellcheck(name, reachable(name))), found
 
 
+def test_shellcheck_finds_nothing_in_the_shell_that_runs_the_programs():
+    source = resources.files("sealcluster.ssh").joinpath("shell.sh").read_text()
+    text = "shell_mark=$(given) shell_path=$(given) shell_patience=$(given)\n" + source
+    # SC2034, SC2329: the requests use these variables and functions.
+    done = subprocess.run([SHELLCHECK, "-s", "sh", "-e", "SC2034,SC2329", "-"], input=text, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stdout) == (0, "")
+
+
 @pytest.mark.parametrize(
     ("right", "wrong"), [("$server", "$sever"), ("$R/", "$ROOT/"), ("restart_kubelet\n", '[ -z "$hardend" ] || restart_kubelet\n')]
 )

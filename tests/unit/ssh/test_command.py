@@ -1,4 +1,4 @@
-"""The command line for the login shell: quoting, marks, and the sudo password."""
+"""The command line for the login shell: quoting, what sudo logs, and the sudo password."""
 
 import subprocess
 
@@ -22,29 +22,16 @@ def test_nul_cannot_be_quoted():
         quote("a\0b")
 
 
-def shell(command, stdin=b""):
-    """Run as sshd would: the login shell gets the line."""
-    return subprocess.run(["sh", "-c", command.line], input=stdin, capture_output=True, check=False)
-
-
-def test_output_begins_after_the_mark():
-    command = compose("echo hello; exit 3", Become())
-    done = shell(command)
-    assert done.stdout == b"\n" + command.mark + b"\nhello\n"
-    assert done.returncode == 3
-
-
-def test_scripts_get_a_fixed_environment():
-    done = shell(compose('echo "$PATH $LC_ALL $(umask)"', Become(), path="/only/here:/bin:/usr/bin"))
-    assert done.stdout.split(b"\n")[2] == b"/only/here:/bin:/usr/bin C 0077"
-
-
-def test_standard_input_is_free_for_data():
-    assert shell(compose("cat", Become()), b"payload").stdout.endswith(b"\npayload")
+@pytest.mark.parametrize("terminal", [False, True])
+def test_sudo_gets_a_short_line_that_names_us(terminal):
+    logged = compose(Become(True, "hunter22"), terminal=terminal).line.partition(" -- ")[2]
+    assert logged.startswith("/bin/sh -c ")
+    assert logged.endswith(" SealCluster")
+    assert len(logged) < 120
 
 
 def test_the_command_does_not_contain_the_password():
-    command = compose("true", Become(True, "hunter22"))
+    command = compose(Become(True, "hunter22"))
     assert "hunter22" not in repr(command)
     assert f"sudo -S -p '{command.prompt.decode()}' -- " in command.line
 
@@ -65,13 +52,13 @@ def test_sudo_gets_its_own_or_the_login_password():
 
 
 def test_without_a_password_sudo_never_asks():
-    command = compose("true", Become(True))
+    command = compose(Become(True))
     assert "sudo -n --" in command.line
     assert command.prompt == b""
 
 
-def test_marks_differ_every_time():
-    assert compose("true", Become()).mark != compose("true", Become()).mark
+def test_prompts_differ_every_time():
+    assert compose(Become(True, "x")).prompt != compose(Become(True, "x")).prompt
 
 
 def test_sudo_gets_its_options_in_english_and_not_through_env(tmp_path):
@@ -79,5 +66,5 @@ def test_sudo_gets_its_options_in_english_and_not_through_env(tmp_path):
     for name, text in {"env": "exit 125", "sudo": 'echo "$LC_ALL $1"'}.items():
         (tmp_path / name).write_text(f"#!/bin/sh\n{text}\n")
         (tmp_path / name).chmod(0o755)
-    line = compose("true", Become(True, "hunter22")).line
+    line = compose(Become(True, "hunter22")).line
     assert subprocess.check_output(["/bin/sh", "-c", line], env={"PATH": str(tmp_path), "LC_ALL": "POSIX"}) == b"C -S\n"

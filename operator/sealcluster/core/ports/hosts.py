@@ -136,6 +136,8 @@ class Fence:
     number: int
     generation: Generation | None = None
     """The host keeps it unless it has a later one, and refuses the job if that is of another manager."""
+    cluster_name: str = ""
+    """For the job's line in the system's journal."""
 
 
 @dataclass(frozen=True, slots=True)

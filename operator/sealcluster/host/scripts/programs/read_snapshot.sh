@@ -2,7 +2,9 @@
 # Uses: base owner store snapshot
 # Inputs: R cluster number
 check_owner
-renice -n 19 -p $$ >/dev/null 2>&1
+# $$ is the shell that also runs later scripts.
+read -r process _ </proc/self/stat
+renice -n 19 -p "$process" >/dev/null 2>&1
 database=$snapshots/$number.db
 if ! [ -e "$snapshots/$number.proof" ] || ! [ -e "$database" ]; then
 	printf 'none\n'
@@ -10,5 +12,5 @@ if ! [ -e "$snapshots/$number.proof" ] || ! [ -e "$database" ]; then
 fi
 # Later snapshots may replace this one meanwhile. Open files stay readable.
 exec 7<"$database"
-printf 'snapshot %s %s\n' "$(stat -L -c %s "/proc/$$/fd/7")" "$(digest_of "/proc/$$/fd/7")"
+printf 'snapshot %s %s\n' "$(stat -L -c %s "/proc/$process/fd/7")" "$(digest_of "/proc/$process/fd/7")"
 cat <&7

@@ -13,7 +13,7 @@ bypass_proxy "$R"
 printf 'rendered\n'
 HOME=$work KUBECONFIG=$R/etc/kubernetes/admin.conf timeout 280 bash .command </dev/null 2>"$work/errors"
 rc=$?
-# They follow the output, because the terminal that some sudo needs has no stream for errors.
+# They follow the output, apart from the errors of this script.
 printf '\n=errors\n'
 tail -c 4000 "$work/errors"
 exit "$rc"

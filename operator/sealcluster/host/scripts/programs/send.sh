@@ -1,7 +1,7 @@
 # Receives one content part on standard input and puts it into the store of a host of this cluster.
 # Prints how many bytes it already has and whether it has gzip, reads the rest, verifies the digest, and gives the file its final name.
 # The rest comes in frames: a line `plain <bytes>` or `gzip <bytes>`, then these bytes. Each is confirmed with `got`. The line `end` follows the
-# last one, because terminals, which some settings of sudo need, transmit no end-of-file. The file holds unpacked bytes, so any upload resumes it.
+# last one, because the input goes on with the next request. The file holds unpacked bytes, so any upload resumes it.
 # Uses: base journal owner store
 # Inputs: R cluster digest size
 check_owner
@@ -45,24 +45,13 @@ frame() {
 	dd bs=131072 count="$1" iflag=count_bytes,fullblock 2>/dev/null
 }
 
-# Sets `kind` and `count` from the next line. From a terminal, the `read` of bash would also take the bytes behind that line.
-read_header() {
-	if [ -t 0 ]; then
-		header=$(sed -u q)
-		kind=${header%% *} count=${header#* }
-		[ -n "$header" ]
-	else
-		read -r kind count
-	fi
-}
-
 cannot_store() {
 	printf 'short %s %s\n' "$(stat -c %s "$part")" "$(df -P -k "$S/store" | tail -n 1)"
 	exit 0
 }
 
 while :; do
-	read_header || exit 74 # the connection is lost: what has arrived stays
+	read -r kind count || exit 74 # the connection is lost: what has arrived stays
 	number "$count" || break
 	case $kind in
 	plain) frame "$count" >>"$part" || cannot_store ;;

@@ -69,7 +69,7 @@ launch() {
 	for settings in 'Type=exec -p RefuseManualStop=yes' 'Type=simple -p RefuseManualStop=yes' Type=simple; do
 		# shellcheck disable=SC2086 # the settings are words
 		if output=$(systemd-run -q --unit="$unit" --collect -p $settings -p KillMode=mixed -p RuntimeMaxSec="$seconds" \
-			-p TimeoutStopSec=15 /bin/sh "$d/wrapper" 2>&1); then
+			-p TimeoutStopSec=15 -p SyslogIdentifier=sealcluster /bin/sh "$d/wrapper" 2>&1); then
 			return 0
 		fi
 		case $output in

@@ -2,7 +2,7 @@
 # At the end it writes the result to a temporary file, appends to the journal, removes secrets, and renames the result to `rc`. So a job with
 # `rc` is complete. Only the journal is flushed to disk. After a power loss it decides: a job directory without a result was interrupted.
 # Uses: env base journal
-# Inputs: R PATH d step digest attempt flush seconds final watched
+# Inputs: R PATH d step digest attempt flush seconds final watched cluster steps
 umask 077
 cd "$d" || exit 74
 exec 9>lock
@@ -47,6 +47,10 @@ is_ending() {
 	done
 	[ -e ending ]
 }
+# tell_system <result>: prints the job's line for the system's journal, which gets the output of its unit.
+tell_system() {
+	printf 'cluster %s, step %s, attempt %s: %s\n' "$cluster" "$steps" "$attempt" "$1"
+}
 export HOME=/root
 : >out
 mkfifo -m 600 pipe || exit 74
@@ -71,6 +75,7 @@ if [ -n "$stopped" ]; then
 		rc=124
 		late=1
 	elif ! is_ending; then
+		tell_system interrupted
 		exit 76
 	elif [ "$rc" -gt 128 ]; then # the signal has ended the first wait
 		wait "$child"
@@ -116,6 +121,7 @@ fi
 rm -rf in pipe
 mv rc.tmp rc
 exec 9>&- # whoever waits for the result waits for this lock
+if [ "$rc" = 0 ]; then tell_system 'done'; else tell_system "failed with exit code $rc"; fi
 [ -n "$final" ] && [ "$rc" = 0 ] && ! [ -e "$S/owner" ] || exit 0
 # The host was just cleaned. The script that waits for the result removes our remaining files. If it does not, this process removes them.
 n=0
