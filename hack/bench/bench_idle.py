@@ -1,4 +1,4 @@
-"""The scenario `idle` of `make bench`: the CPU time of an idle cluster of 3+2 and its operator, beside release 0.2.0.
+"""The scenario `idle` of `make bench`: what an idle operator costs a cluster of 3+2 that it reaches with sudo, beside the last release.
 
 That release creates the cluster. Then its operator and that of the work tree take turns, and neither may start a job.
 """
@@ -12,33 +12,45 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from bench_line import ROOT, source_of
+from bench_release import LAST_COMMIT, LAST_RELEASE
 from bench_scale import cpu_of
 from bench_start import managed_lab, replace_operator
+from fork_counts import count_forks
 
 from labkit.product import IMAGES, Managed, commands, wait_for
+from sealab.machines import Machine
 from sealab.mirror import FLANNEL
 from sealcluster.engine.monitors.canary import PORTS
 from sealcluster.kube.canary import write_canary
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.transport import Transport
 
-BASELINE = "99cd3660"
 CONTROL_PLANE, WORKERS = ["m1", "m2", "m3"], ["w1", "w2"]
-WINDOW = 190.0
-"""Seconds of each measurement. Every host starts one test pod in that time."""
+WATCHED = ("m2", "w1")
+WINDOW = 600.0
+"""Seconds of each measurement. Every host starts three test pods in that time."""
 WARM_UP = 20.0
 """Seconds between an operator's first pass and the measurement, so that the work of its start does not count."""
 QUIET = 30.0
 """Seconds without a job after which the creation's housekeeping has ended."""
+SUDO_LOG = "/var/log/sudo.log"
+COUNTERS = {
+    "bytes in sudo's log": f"cat {SUDO_LOG} | wc -c",
+    "bytes received over SSH": "iptables-save -c -t raw | sed -n 's/^.[0-9]*:\\([0-9]*\\).* --dport 22.*/\\1/p'",
+    "processes and threads of the whole host": "cat /proc/sys/kernel/ns_last_pid",
+}
+OURS = "processes and threads below sshd"
 
 
 def measure(runs: int, *, timeline: bool) -> dict[str, float]:
     """Returns the median of each figure, and prints each run to stderr. With `timeline`, the operators' logs go there too."""
     images, results = (IMAGES[0], FLANNEL), []
     with (
-        source_of(BASELINE) as baseline,
-        managed_lab("bench-idle", (*CONTROL_PLANE, *WORKERS), images, show_log=timeline, PYTHONPATH=str(baseline)) as managed,
+        source_of(LAST_COMMIT) as release,
+        managed_lab("bench-idle", (*CONTROL_PLANE, *WORKERS), images, show_log=timeline, user="ops", PYTHONPATH=str(release)) as managed,
     ):
+        for name in WATCHED:
+            _start_counters(managed.site.lab.machines[name])
         managed.operator.start()
         managed.apply(managed.site.document(CONTROL_PLANE, WORKERS, images=images))
         managed.ready(seconds=900)
@@ -47,16 +59,23 @@ def measure(runs: int, *, timeline: bool) -> dict[str, float]:
         jobs = _jobs(managed)
         for _ in range(runs):
             # The work tree goes first, so that whatever is left of the creation counts against it.
-            result = {"product": _cores(managed, ROOT / "operator"), "baseline": _cores(managed, baseline)}
-            results.append(result | {"ratio": result["product"] / result["baseline"]})
+            ours, former = _costs(managed, ROOT / "operator"), _costs(managed, release)
+            results.append(ours | {f"{LAST_RELEASE}: {key}": value for key, value in former.items()})
             print(json.dumps({"scenario": "idle", **results[-1]}), file=sys.stderr)
         assert _jobs(managed) == jobs, "an operator has changed the idle cluster"
     return {key: statistics.median(result[key] for result in results) for key in results[0]}
 
 
 def lines(figures: dict[str, float]) -> Iterator[str]:
-    """Yields one line with the figures."""
-    yield f"an idle cluster: {figures['product']:.3f} cores, and {figures['baseline']:.3f} with 0.2.0; ratio {figures['ratio']:.2f}"
+    """Yields a line for each figure."""
+    for key, value in figures.items():
+        if former := figures.get(f"{LAST_RELEASE}: {key}"):
+            yield f"idle, {key}: {value:.5g}, and {former:.5g} with {LAST_RELEASE}; ratio {value / former:.3f}"
+
+
+def _start_counters(machine: Machine) -> None:
+    """Gives sudo the log that CIS asks for, and lets a rule without a target count what arrives for sshd."""
+    machine.exec(f"echo 'Defaults logfile={SUDO_LOG}' >/etc/sudoers.d/log && iptables -t raw -A PREROUTING -p tcp --dport 22")
 
 
 def _create_canary(managed: Managed) -> None:
@@ -78,15 +97,33 @@ def _jobs(managed: Managed) -> int:
     return sum(map(commands, managed.site.lab.machines.values()))
 
 
-def _cores(managed: Managed, source: Path) -> float:
-    """Returns the cores that the machines and the operator of this source use."""
+def _costs(managed: Managed, source: Path) -> dict[str, float]:
+    """Returns the cores that the machines and the operator of this source use, and what each watched host counts in a minute."""
+    machines = {name: managed.site.lab.machines[name] for name in WATCHED}
     replace_operator(managed.operator, source)
     managed.ready()
     time.sleep(WARM_UP)
-    before = _cpu_seconds(managed)
-    time.sleep(WINDOW)
+    cpu, before = _cpu_seconds(managed), _counters(machines)
+    forks = count_forks({process: name for name in WATCHED for process in _ssh_servers(managed, name)}, WINDOW)
+    cores = (_cpu_seconds(managed) - cpu) / WINDOW
+    counts = {key: value - before[key] for key, value in _counters(machines).items()} | {(name, OURS): forks[name] for name in WATCHED}
     assert managed.is_ready()
-    return (_cpu_seconds(managed) - before) / WINDOW
+    return {"cores": cores} | {f"{what} of {name}, a minute": count * 60 / WINDOW for (name, what), count in sorted(counts.items())}
+
+
+def _counters(machines: dict[str, Machine]) -> dict[tuple[str, str], int]:
+    return {(name, what): int(machine.exec(command).stdout) for name, machine in machines.items() for what, command in COUNTERS.items()}
+
+
+def _ssh_servers(managed: Managed, name: str) -> list[int]:
+    """Returns the IDs that the processes in a machine's SSH service have outside of it."""
+    group = managed.site.lab.layout.cgroup.strip("/")
+    (members,) = (
+        file
+        for root in ("/sys/fs/cgroup/unified", "/sys/fs/cgroup")
+        if (file := Path(root, group, name, "system.slice/ssh.service/cgroup.procs")).exists()
+    )
+    return [int(word) for word in members.read_text().split()]
 
 
 def _cpu_seconds(managed: Managed) -> float:

@@ -72,12 +72,14 @@ def lines(figures: dict[str, float]) -> Iterator[str]:
 
 
 @contextmanager
-def managed_lab(name: str, machines: Sequence[str], images: tuple[str, ...], *, show_log: bool, **settings: str) -> Iterator[Managed]:
+def managed_lab(
+    name: str, machines: Sequence[str], images: tuple[str, ...], *, show_log: bool, user: str = "root", **settings: str
+) -> Iterator[Managed]:
     """Yields fresh machines, a registry with these images, and a management plane whose operator is yet to start. Removes all in the end."""
     with tempfile.TemporaryDirectory(dir=paths.CACHE) as folder:
         operator = None
         try:
-            lab, management = Lab.up(name, [MachineSpec(machine, system=DEBIAN) for machine in machines]), plane.Plane.up(name)
+            lab, management = Lab.up(name, [MachineSpec(machine, system=DEBIAN, user=user) for machine in machines]), plane.Plane.up(name)
             site = Site(lab, serve(name, lab.bridge_address, images), Path(folder))
             operator = Operator(management, Path(folder), site.registry.address, **settings)
             managed = Managed(management, site, operator)
