@@ -101,6 +101,7 @@ def test_a_cluster_of_0_3_0_gets_its_markers_with_no_restart(here):
     here.operator.start()
     here.apply(here.site.document([HOSTS["new"]], name="new", images=IMAGES[:2]))
     here.told("markers to take the place of the mount", lambda: not recorded_mounts(here), 240, "old")
+    assert f" etcd {ETCD}" in run(here, "old", f"cat {RECORD}"), "the mount stays on record until the markers are there"
     assert f"{ETCD} " in run(here, "old", "cat /etc/kubernetes-mounts/kubelet"), "the kubelet of recipe 5 still waits for its mount"
     for name in HOSTS:
         here.ready(name, 900)

@@ -18,6 +18,10 @@ def printed_command(here, name):
     return shlex.split(here.told(f"the command for {name}", look, 400)[1])
 
 
+def has_seen_credentials(machine):
+    return bool(re.search(rb"Accepted |Failed password", machine.exec("journalctl -q -u ssh").stdout))
+
+
 def write(here, name):
     """Write an annotation, and return its name once that is acknowledged. The kubeconfig may still point to the host that has just gone."""
     here.told(
@@ -44,10 +48,11 @@ def test_all_hosts_are_reinstalled_in_turn_and_no_acknowledged_write_is_lost(man
         written.append(write(here, f"before-{name}"))
         fault.reinstall(lab, machine)
         command = printed_command(here, name)
-        assert not re.search(rb"Accepted |Failed password", machine.exec("journalctl -q -u ssh").stdout)
+        assert not has_seen_credentials(machine)
         here.kubectl(*command)
         written.append(write(here, f"without-{name}"))
         here.ready(seconds=900)
+        assert has_seen_credentials(machine)
         assert here.cluster().get("node", name)["status"]["nodeInfo"]["machineID"] == machine.machine_id
     cluster = here.cluster()
     assert cluster.ready_nodes() == {*MEMBERS, *WORKERS}
