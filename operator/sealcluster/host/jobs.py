@@ -139,8 +139,8 @@ class JobRunner:
         archive = attempt.files(self._layout).tar()
         redact = self._connection.redact.plus([secret for step in attempt.job.steps for secret in secrets_of(step.op)])
         deadline: float | None = None
+        before = self._connection.contacts
         while True:
-            before = self._connection.commands
             mark = nonce()
             afterwards = facts_script(self._layout, query, mark) if query else ()
             began = time.monotonic()
@@ -149,7 +149,7 @@ class JobRunner:
             except TransientError as error:
                 query = None  # the facts may be what hangs, and must not cost the job's result
                 now = time.monotonic()
-                started = deadline is not None or self._connection.commands > before
+                started = self._connection.contacts > before
                 if error.reason != Reason.HOST_UNREACHABLE or not started or (deadline is not None and now >= deadline):
                     raise
                 deadline = deadline or now + self._timeouts.reconnect

@@ -120,6 +120,8 @@ class Transfers:
             request.pace()
             verb, *words = (await self._answer(request, doing)).split(" ")
             self._check_owner(verb, words, doing)
+            if verb == "none":
+                await request.wait_until_ended()  # only then can the shell take another request
             yield self._whole_output(request, doing) if verb == "content" else None
 
     async def announce(self, fence: Fence) -> None:

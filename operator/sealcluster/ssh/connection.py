@@ -78,6 +78,8 @@ class Connection:
         self.name, self._bastion = self.link.name, bastion
         self.commands = 0
         """Number of commands sent so far."""
+        self.contacts = 0
+        """Number of commands that are known to have reached the host. One for a waiting shell may go into a dead link."""
         self._user = target.credentials.user
         self._settings, self._clock, self._path = settings, clock, path
         self._become = Become.of(target.credentials)
@@ -154,19 +156,21 @@ class Connection:
                         async with self._submitted(live, shell, pieces, stdin) as request:
                             await request.wait_until_started()
                             has_started = request.started_at is not None
+                            if has_started or shell.requests == 1:
+                                self.contacts += 1
                             if has_started:
                                 yield request
                             elif shell.requests == 1:  # an older shell may have ended while it waited, so another one is tried
-                                raise self._failure_to_start(request, doing)
+                                raise self._failure_to_start(shell, request, doing)
             except TooMuchOutput:
                 raise output_limit_exceeded(self.name, doing, self._settings.output_limit) from None
             except TimeoutError:
                 kind = HostAnswers if has_started else TransientError
                 raise unreachable(self.name, self.link.where, f"{doing} did not finish within {within:g} s", kind) from None
 
-    def _failure_to_start(self, request: Request, doing: str) -> TransientError:
+    def _failure_to_start(self, shell: Shell, request: Request, doing: str) -> TransientError:
         """Return the error for a new shell that has ended before its first script."""
-        errors = self.stderr_of(request).strip()[-2000:]
+        errors = "dd is missing, or lacks iflag=count_bytes" if shell.has_lost_code else self.stderr_of(request).strip()[-2000:]
         if request.rc is None or not errors:
             return connection_lost(self.name, doing)
         return unreachable(self.name, self.link.where, f"the shell ended before {doing}: {errors}", HostAnswers)

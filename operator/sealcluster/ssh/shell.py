@@ -13,6 +13,8 @@ from sealcluster.ssh.command import quote
 from sealcluster.ssh.request import Request
 from sealcluster.ssh.settings import SshSettings
 
+_CODE_LOST = 74
+
 
 @dataclass(frozen=True, slots=True)
 class Code:
@@ -63,6 +65,11 @@ class Shell:
         """Whether it may get another request."""
         return not self._channel.closed and time.monotonic() < self._retires_at
 
+    @property
+    def has_lost_code(self) -> bool:
+        """Whether it has ended because it could not read the code of a script."""
+        return self._channel.rc == _CODE_LOST
+
     def submit(self, script: Script, input_size: int | None) -> Request:
         """Start a script. It gets the next `input_size` bytes that are written to the request. None: it reads what it needs."""
         statements, words, bodies = [], [], []
@@ -75,7 +82,7 @@ class Shell:
                 body = piece.text.rstrip("\n").encode()
                 bodies.append(body)
                 # Code that a lost connection has cut off must not run.
-                statements.append(f'{name}=$(shell_take {len(body)}); [ "${{#{name}}}" = {len(body)} ] || exit 74; ')
+                statements.append(f'{name}=$(shell_take {len(body)}); [ "${{#{name}}}" = {len(body)} ] || exit {_CODE_LOST}; ')
             words.append(f'"${self._variables[piece]}$shell_newline"')
         function = "shell_run_last" if self._is_single else "shell_run"
         statements.append(f"{function} {'stream' if input_size is None else input_size} {''.join(words)}")

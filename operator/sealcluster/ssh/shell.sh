@@ -4,6 +4,8 @@
 PATH=/usr/bin:/bin LC_ALL=C
 export PATH LC_ALL
 umask 077
+# Hardened systems export it, and bash then gives up on each `read` after that time.
+unset TMOUT
 shell_server=$1
 shell_newline='
 '

@@ -7,9 +7,10 @@ import signal
 
 import pytest
 
-from sealcluster.core.errors import TransientError
+from sealcluster.core.errors import HostAnswers, TransientError
 from sealcluster.core.ports import Credentials, FactsQuery, HostTarget
 from sealcluster.host.adapter import SshHosts
+from sealcluster.host.jobs import JobTimeouts
 from sealcluster.host.uplink import Uplink
 from sealcluster.ssh.command import quote
 from sealcluster.ssh.pool import Pool
@@ -17,7 +18,7 @@ from sealcluster.ssh.settings import SshSettings
 from sealcluster.ssh.shell import Code
 from sshkit.line import line_to
 from sshkit.logins import PRIVATE, TOFU, eventually, say, target
-from sshkit.machine import OURS, machine
+from sshkit.machine import OURS, job, machine
 from sshkit.sandbox import alive, shown
 from sshkit.sshd import Sshd, children
 
@@ -253,4 +254,36 @@ async def test_sudo_that_needs_a_terminal_gets_compressed_parts_in_the_same_shel
         assert await port.send(digest, file, OURS.cluster_id) == 2_500_000
         assert await port.missing([digest]) == frozenset()
         assert len(server.commands) == 2  # sudo refused the first one
+        await m1.close()
+
+
+async def test_a_host_whose_dd_fails_does_not_count_as_silent(server, pool):
+    server.forced = "echo 'SealCluster awaits its requests'; eval \"$(sed -u '/^exit/q' | sed 's/exec dd/exec false/')\""
+    with pytest.raises(HostAnswers, match=r"host h1.*dd is missing"):
+        await say(pool.connection(target(server)), (Code("true"),))
+
+
+async def test_the_idle_limit_of_a_hardened_host_does_not_reach_scripts(server, pool, monkeypatch):
+    monkeypatch.setenv("TMOUT", "900")
+    assert (await say(pool.connection(target(server)), 'echo "${TMOUT-none}"')).stdout == b"none\n"
+
+
+async def test_a_job_for_a_host_that_went_down_under_a_waiting_shell_fails_at_once(tmp_path):
+    with machine(tmp_path) as m1:
+        port = m1.port(JobTimeouts(reconnect=3600, pause=3600))
+        await port.missing(["0" * 64])
+        m1.server.stop()
+        with pytest.raises(TransientError, match="refused"):
+            await asyncio.wait_for(port.run(job(m1.shell("true")), 1, OURS), 30)
+        await m1.close()
+
+
+async def test_asking_for_content_that_a_host_lacks_uses_up_no_shell(server, tmp_path):
+    with machine(tmp_path) as m1:
+        m1.hosts.append(SshHosts(layout=m1.box.layout))
+        port = m1.hosts[0].host(target(server))
+        for _ in range(10):
+            async with port.read_content("0" * 64, "", OURS.cluster_id) as blocks:
+                assert blocks is None
+        assert len(server.commands) == 1
         await m1.close()

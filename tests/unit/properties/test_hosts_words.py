@@ -69,7 +69,7 @@ class Line:
     """A connection whose other end answers what it likes."""
 
     name = "m1"
-    commands = 0
+    contacts = 0
     redact = Redactor()
     host_key, bastion_keys = "", ()
 
@@ -77,7 +77,7 @@ class Line:
         self.answer = answer
 
     async def execute(self, script, stdin=b"", **_):
-        self.commands += 1
+        self.contacts += 1
         return Output(0, self.answer, "", 1.0, 2.0)
 
 
@@ -240,7 +240,7 @@ class Scripted:
     async def write(self, data):
         self.written += len(data)
 
-    def end_input(self):
+    async def wait_until_ended(self):
         pass
 
 
@@ -284,7 +284,7 @@ def test_a_machine_may_answer_anything_while_a_part_is_sent(tmp_path_factory, li
         async def __aexit__(self, *_):
             return None
 
-    connection = Mock(stderr_of=lambda *_: "", open=lambda *_, **__: Opened(), require_started=lambda *_: None, spec=[])
+    connection = Mock(stderr_of=lambda *_: "", open=lambda *_, **__: Opened(), spec=[])
     connection.name = "m1"
     try:
         sent = asyncio.run(transfer.Transfers(connection, Layout()).send("0" * 64, source, "c0ffee", told.append))
