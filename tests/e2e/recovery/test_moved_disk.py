@@ -52,6 +52,7 @@ def here(module_managed, tmp_path_factory):
         for name in HOSTS:
             attach_disk(machine(managed, name), stack.enter_context(empty_disk(managed.site.folder / f"{name}.disk", 1024)), ETCD)
             run(managed, name, "touch /etc/fstab")
+        run(managed, "old", "update-alternatives --set awk /usr/bin/mawk")  # 0.3.0 cannot set up a host with GNU awk
         run(managed, "old", f"{bound('/var/etcd-disk')} && mount {ETCD}")
         document = managed.site.document([HOSTS["old"]], name="old")
         document["spec"]["images"] = [{"name": "kubernetes", "ref": f"kubernetes:{KUBERNETES}"}, {"name": "flannel", "ref": FLANNEL}]
