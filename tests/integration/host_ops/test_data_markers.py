@@ -97,6 +97,16 @@ async def test_a_copy_counts_at_once_and_its_original_no_longer_once_it_is_marke
     assert (await observed(m1)).missing_data == (ETCD,)
 
 
+@pytest.mark.parametrize("given_up", [(), (VOLUMES,)])
+async def test_a_copy_is_still_due_for_its_marker_after_a_wait_was_ended(m1, in_use, given_up):
+    await done(m1, marking(m1))
+    shutil.copytree(m1.file(ETCD).rename(m1.file("/original")), m1.file(ETCD))
+    for directory in given_up:
+        shutil.rmtree(m1.file(directory))
+    await done(m1, ForgetData(boot_id(m1), given_up))
+    assert (await observed(m1)).facts.data.is_outdated
+
+
 async def test_the_data_stay_there_if_marking_fails_half_way(m1, in_use):
     await done(m1, marking(m1))
     m1.file("/etc/kubernetes/data-directories.new").mkdir()

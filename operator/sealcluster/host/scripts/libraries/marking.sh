@@ -37,9 +37,11 @@ inner_disks() {
 	done
 }
 
-# write_data_record <text>
+# write_data_record <text> [file whose time it gets]
 write_data_record() {
-	printf '%s' "$1" >"$data_record.new" && sync "$data_record.new" && mv "$data_record.new" "$data_record" && sync "${data_record%/*}"
+	printf '%s' "$1" >"$data_record.new" || return 1
+	[ $# = 1 ] || touch -r "$2" "$data_record.new" || return 1
+	sync "$data_record.new" && mv "$data_record.new" "$data_record" && sync "${data_record%/*}"
 }
 
 # forget_data <lines with directories>: nothing waits for them until they are marked again.
@@ -52,7 +54,8 @@ forget_data() (
 		*) lines="$lines$token $kind $data_path$newline" ;;
 		esac
 	done <"$data_record"
-	write_data_record "$lines"
+	# The record keeps its time, because only a marker that is newer shows as a copy.
+	write_data_record "$lines" "$data_record"
 )
 
 # Removes the record, and then the markers. kubeadm refuses a directory for etcd that has one.
