@@ -12,7 +12,15 @@ from sealcluster.core.errors import TransientError
 from sealcluster.core.facts import ClusterFacts, HostFacts
 from sealcluster.core.state import DataRecord
 from sealcluster.engine.state_store import StateStore
-from sealcluster.rules.etcd.data_identity import generation_of_only_member, loss_in, next_setback, reached_by_most, recorded_data
+from sealcluster.rules.etcd.data_identity import (
+    generation_of_only_member,
+    loss_in,
+    may_have_followed,
+    next_setback,
+    reached_by_most,
+    recorded_data,
+    remaining_setbacks,
+)
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -26,6 +34,8 @@ class DataMonitor:
         self._of_members: dict[str, DataLoss | None] = {}
         self._of_api_servers: Mapping[str, DataLoss] = {}
         self._revisions: dict[str, int] = {}
+        self._followers: set[str] = set()
+        """The hosts whose setback would have ended with their reboot, if the other members had the cluster's data."""
         self._occasions: dict[str, object] = {}
         self._revision_is_due = False
 
@@ -37,6 +47,7 @@ class DataMonitor:
         if self._record.etcd_cluster_id != state.init.etcd_cluster_id:
             self._record = recorded_data(state)
             self._of_members, self._of_api_servers, self._revisions = {}, {}, {}
+            self._followers = set()
         return self._record
 
     def _still_holds(self, expected: DataRecord) -> bool:
@@ -69,22 +80,33 @@ class DataMonitor:
             return
         if facts.owner is not None and facts.owner.cluster_id != self._store.state.cluster_id:
             return
-        setbacks = dict(self._record.setbacks)
-        setback = next_setback(facts, expected, setbacks.pop(name, None))
-        if setback is not None:
-            setbacks[name] = setback
-        self._record = replace(self._record, setbacks=setbacks)
+        self._update_setbacks(name, facts, expected)
         mark = facts.etcd.data
         if mark is None:
             return
         self._of_members[name] = loss_in(mark, expected)
-        if setback is None and mark.uid == expected.uid:
+        if name not in self._record.setbacks and mark.uid == expected.uid:
             self._advance(name, mark.revision)
             generation = generation_of_only_member(facts)
             self._record = replace(self._record, shown_generation=max(self._record.shown_generation, generation))
             self._note_occasion(f"generation of {name}", generation)
         if facts.snapshots:  # the first one follows a join, which was an occasion already
             self._note_occasion(f"snapshots of {name}", facts.snapshots[0])
+
+    def _update_setbacks(self, name: str, facts: HostFacts, expected: DataRecord) -> None:
+        """Begin, keep or end the setback of this host's member. Its end may end those of others."""
+        setbacks = dict(self._record.setbacks)
+        former = setbacks.pop(name, None)
+        self._followers.discard(name)
+        if setback := next_setback(facts, expected, former):
+            setbacks[name] = setback
+        elif former is not None and may_have_followed(facts, former):
+            setbacks[name] = former
+            self._followers.add(name)
+        self._record = replace(self._record, setbacks=remaining_setbacks(setbacks, self._followers, len(self._members())))
+
+    def _members(self) -> list[str]:
+        return [name for name, entry in self._store.state.inventory.items() if "control-plane" in entry.roles]
 
     def saw_api(self, cluster: ClusterFacts, losses: Mapping[str, DataLoss], expected: DataRecord, *, is_proven: bool) -> None:
         """Note which API servers have shown a loss, and the answer of another one if it `is_proven` to be the cluster's."""
@@ -100,8 +122,7 @@ class DataMonitor:
         if not self._record.uid:
             return
         self._revisions[host] = revision
-        members = (name for name, entry in self._store.state.inventory.items() if "control-plane" in entry.roles)
-        reached = reached_by_most(self._revisions.get(name, 0) for name in members)
+        reached = reached_by_most(self._revisions.get(name, 0) for name in self._members())
         self._record = replace(self._record, revision=max(self._record.revision, reached))
 
     def _note_occasion(self, what: str, value: object) -> None:

@@ -1,6 +1,6 @@
 """Decide whether an etcd member or an API server answers from the cluster's data. See "Lost data" in docs/design/recovery.md."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Set
 from dataclasses import replace
 
 from sealcluster.core.data_identity import DataLoss, DataMark
@@ -53,6 +53,20 @@ def next_setback(facts: HostFacts, expected: DataRecord, former: Setback | None)
     if has_other_disk and facts.boot_id != former.boot_id:
         return None
     return replace(former, boot_id=facts.boot_id, caught_up=True)
+
+
+def may_have_followed(facts: HostFacts, former: Setback) -> bool:
+    """Return True if the member has come forward on the disks that it had, and so perhaps only with the log of the others."""
+    if facts.etcd is None or facts.etcd.data is None:
+        return False
+    is_same_member = (former.member_id, former.uid) == (facts.etcd.member_id, facts.etcd.data.uid)
+    return is_same_member and former.mounts == tuple(sorted(facts.mounts.mounted))
+
+
+def remaining_setbacks(setbacks: Mapping[str, Setback], followers: Set[str], members: int) -> dict[str, Setback]:
+    """Return the setbacks without those of members that may have followed the others, unless most members still have older data."""
+    standing = {name: each for name, each in setbacks.items() if name not in followers}
+    return dict(setbacks) if 2 * len(standing) > members else standing
 
 
 def generation_of_only_member(facts: HostFacts) -> int:

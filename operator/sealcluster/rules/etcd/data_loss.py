@@ -52,6 +52,8 @@ def _remedy_without_disk(view: ClusterView, host: HostView) -> str:
     others_are_healthy = etcd.redundant and etcd.healthy_voters == len(etcd.voters) - 1
     if others_are_healthy and damage_of(view, host) and not view.adopted:
         return f"replace the member with a copy of the others: {repair_command(view, host.name)}"
+    if view.cluster.reachable and len(view.without_data) >= etcd.quorum > 1:
+        return _choice(view, host)  # the others answer only together with these members, and may have got their data
     if view.cluster.reachable:  # the others have every write, so a restore would only stop them
         return "remove the host from spec.hosts and add it again"
     return remedy_for_damage(view) if has_running_survivor(view) else _choice(view, host)

@@ -93,6 +93,11 @@ def test_the_ways_on(situation, offered, words):
     assert not any(obstacle(view, request) for request in re.findall(r"restore=([^\s;]+)", problem.remedy))
 
 
+def test_no_removal_is_offered_while_most_members_lack_the_data():
+    problems = data_loss_problems(cluster(started_empty("m1"), started_empty("m2")))
+    assert [problem.remedy for problem in problems] == [Says("choose", "m1/data"), Says("choose", "m2/data")]
+
+
 @table(
     "source, is_refused",
     {
