@@ -61,6 +61,7 @@ async def patch_etcd(run: Execution, op: PatchEtcd) -> None:
     await come_back(run)
     if not any(tree.has_image(f"etcd:{op.tag}") for other in run.model.machines.values() for tree in other.registry.trees.values()):
         raise Failed(1, f"updating etcd: pulling etcd:{op.tag} failed")
+    machine.images.add(f"etcd:{op.tag}")
     leave(run, etcd=True)
     await run.spend(1.0)
     machine.files.write(path, re.sub(r"/etcd:\S+", f"/etcd:{op.tag}", machine.files.text(path)).encode(), 0o600)
