@@ -1,9 +1,8 @@
 """The scenario `idle` of `make bench`: what an idle operator costs a cluster of 3+2 that it reaches with sudo, beside the last release.
 
-That release creates the cluster. Then its operator and that of the work tree take turns, and neither may start a job.
+That release creates the cluster. Then its operator and that of the work tree take turns, and neither may start a job while it is measured.
 """
 
-import asyncio
 import json
 import statistics
 import sys
@@ -17,13 +16,10 @@ from bench_scale import cpu_of
 from bench_start import managed_lab, replace_operator
 from fork_counts import count_forks
 
+from labkit.cluster import Cluster
 from labkit.product import IMAGES, Managed, commands, wait_for
 from sealab.machines import Machine
 from sealab.mirror import FLANNEL
-from sealcluster.engine.monitors.canary import PORTS
-from sealcluster.kube.canary import write_canary
-from sealcluster.kube.client import KubeClient
-from sealcluster.kube.transport import Transport
 
 CONTROL_PLANE, WORKERS = ["m1", "m2", "m3"], ["w1", "w2"]
 WATCHED = ("m2", "w1")
@@ -54,15 +50,14 @@ def measure(runs: int, *, timeline: bool) -> dict[str, float]:
         managed.operator.start()
         managed.apply(managed.site.document(CONTROL_PLANE, WORKERS, images=images))
         managed.ready(seconds=900)
-        _create_canary(managed)
+        cluster = managed.cluster()
+        wait_for("the canary Service", lambda: _has_canary(cluster), 600, every=5)
         wait_for("the end of all jobs", lambda: time.time() - managed.operator.log.stat().st_mtime > QUIET, 600)
-        jobs = _jobs(managed)
         for _ in range(runs):
             # The work tree goes first, so that whatever is left of the creation counts against it.
             ours, former = _costs(managed, ROOT / "operator"), _costs(managed, release)
             results.append(ours | {f"{LAST_RELEASE}: {key}": value for key, value in former.items()})
             print(json.dumps({"scenario": "idle", **results[-1]}), file=sys.stderr)
-        assert _jobs(managed) == jobs, "an operator has changed the idle cluster"
     return {key: statistics.median(result[key] for result in results) for key in results[0]}
 
 
@@ -78,19 +73,10 @@ def _start_counters(machine: Machine) -> None:
     machine.exec(f"echo 'Defaults logfile={SUDO_LOG}' >/etc/sudoers.d/log && iptables -t raw -A PREROUTING -p tcp --dport 22")
 
 
-def _create_canary(managed: Managed) -> None:
-    """Creates the canary Service with both of its ports. An operator would take two minutes, in which hosts do not probe it."""
-
-    async def create() -> str:
-        transport = await Transport.from_file(kubeconfig)
-        try:
-            return await write_canary(KubeClient(transport), "", tuple(PORTS[:2]), 6443)
-        finally:
-            await transport.close()
-
-    kubeconfig = managed.cluster().kubeconfig
-    refusal = asyncio.run(create())
-    assert not refusal, refusal
+def _has_canary(cluster: Cluster) -> bool:
+    """Returns True once the canary Service has both of its ports. Until then, hosts do not probe it."""
+    services = cluster.get("services", "-n", "kube-system")["items"]
+    return any(service["metadata"]["name"] == "test-sealcluster" and len(service["spec"]["ports"]) == 2 for service in services)
 
 
 def _jobs(managed: Managed) -> int:
@@ -103,11 +89,13 @@ def _costs(managed: Managed, source: Path) -> dict[str, float]:
     replace_operator(managed.operator, source)
     managed.ready()
     time.sleep(WARM_UP)
+    jobs = _jobs(managed)  # a newer operator has marked the data directories by now
     cpu, before = _cpu_seconds(managed), _counters(machines)
     forks = count_forks({process: name for name in WATCHED for process in _ssh_servers(managed, name)}, WINDOW)
     cores = (_cpu_seconds(managed) - cpu) / WINDOW
     counts = {key: value - before[key] for key, value in _counters(machines).items()} | {(name, OURS): forks[name] for name in WATCHED}
     assert managed.is_ready()
+    assert _jobs(managed) == jobs, "the operator has changed the idle cluster"
     return {"cores": cores} | {f"{what} of {name}, a minute": count * 60 / WINDOW for (name, what), count in sorted(counts.items())}
 
 
