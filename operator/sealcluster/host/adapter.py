@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import socket
 import time
+from collections import defaultdict
 from collections.abc import Callable, Sequence
 
 from sealcluster.core.errors import TransientError
@@ -17,6 +18,7 @@ from sealcluster.core.redact import decode_log
 from sealcluster.host.facts import FACTS_LIMIT, facts_script, parse_facts
 from sealcluster.host.inspection import inspection_script, parse_inspection
 from sealcluster.host.jobs import JobAttempt, JobRunner, JobTimeouts, masked
+from sealcluster.host.known_platform import Platform
 from sealcluster.host.reach import parse_replies, ports_script
 from sealcluster.host.scripts import Layout, nonce, program
 from sealcluster.host.transfer import Transfers
@@ -42,10 +44,11 @@ DETACHED = 'text=$(cat) && log=$(mktemp) && exec 3<"$log" 4>"$log" && rm "$log" 
 class SshHost(Transfers):
     """One host over SSH, see `core.ports.HostPort`. `name` is the host's name in error messages."""
 
-    def __init__(self, name: str, connection: Connection, layout: Layout, timeouts: JobTimeouts) -> None:
+    def __init__(self, name: str, connection: Connection, layout: Layout, timeouts: JobTimeouts, platform: Platform) -> None:
         super().__init__(connection, layout)
         self._name = name
-        self._jobs = JobRunner(connection, layout, timeouts)
+        self._platform = platform
+        self._jobs = JobRunner(connection, layout, timeouts, platform)
 
     def __repr__(self) -> str:
         return f"SshHost({self._name} at {self._connection.link.where})"
@@ -74,13 +77,14 @@ class SshHost(Transfers):
         """Gather facts in one round trip; changes nothing on the host."""
         mark = nonce()
         within = FACTS_TIMEOUT + POD_TEST_TIMEOUT if query.pod else FACTS_TIMEOUT
-        output = await self._connection.execute(facts_script(self._layout, query, mark), within=within, doing="gathering facts")
+        script = facts_script(self._layout, query, mark, self._platform)
+        output = await self._connection.execute(script, within=within, doing="gathering facts")
         if len(output.stdout) > FACTS_LIMIT:
             raise TransientError(
                 f"gathering facts on host {self._name}: the output is larger than {FACTS_LIMIT >> 20} MiB", host=self._name
             )
         try:
-            return parse_facts(output.stdout, mark, query, output.sent, output.started)
+            return parse_facts(output.stdout, mark, query, output.sent, output.started, self._platform)
         except Exception as error:
             raise TransientError(
                 f"gathering facts on host {self._name}: {type(error).__name__}: {str(error)[:200]} (exit code {output.rc})",
@@ -113,14 +117,16 @@ class SshHost(Transfers):
         """Run a user's shell command as root and return its exit code. `on_line` gets each line of stdout and stderr as it is printed.
 
         The command text is sent on standard input, so it does not show in process lists. After `within` seconds this call gives up;
-        the command itself keeps running. Lines that begin with `data_mark` are for a parser, and are not masked.
+        the command itself keeps running. Lines that begin with `data_mark` are for a parser, and are not masked. Such a command is
+        one of our own readers, which are repeated often. So it uses the connection's shell, and adds nothing to sudo's log.
         """
 
         def take(line: str) -> None:
             text = decode_log(line.encode())
             on_line(text if data_mark and text.startswith(data_mark) else self._connection.redact(text))
 
-        output = await self._connection.execute(COMMAND, text.encode(), within=within, doing="running a command", on_line=take, alone=True)
+        doing, is_of_user = "running a command", not data_mark
+        output = await self._connection.execute(COMMAND, text.encode(), within=within, doing=doing, on_line=take, alone=is_of_user)
         if output.stdout:
             take(output.stdout.decode(errors="backslashreplace"))
         return output.rc
@@ -157,10 +163,12 @@ class SshHosts:
         self._layout = layout or Layout()
         self._timeouts = timeouts or JobTimeouts()
         self._pool = Pool(settings, clock=clock, path=self._layout.path)
+        self._platforms: defaultdict[Connection, Platform] = defaultdict(Platform)
 
     def host(self, target: HostTarget) -> SshHost:
         """The host port; connects at first use. It also has the features that only the CLI uses, such as user commands."""
-        return SshHost(target.name, self._pool.connection(target), self._layout, self._timeouts)
+        connection = self._pool.connection(target)
+        return SshHost(target.name, connection, self._layout, self._timeouts, self._platforms[connection])
 
     async def tunnel(self, target: HostTarget | Bastion, address: str, port: int) -> socket.socket:
         """A connection from the host or jump host to this address, see `ssh.tunnel.open_tunnel`."""
@@ -173,4 +181,5 @@ class SshHosts:
 
     async def close(self) -> None:
         """Close every connection. Jobs on hosts keep running."""
+        self._platforms.clear()
         await self._pool.close()

@@ -22,6 +22,7 @@ from sealcluster.host.data_markers import parse_data, parse_mounts
 from sealcluster.host.etcd import parse_etcd
 from sealcluster.host.health import with_test_results
 from sealcluster.host.image_content import content_values, parse_content
+from sealcluster.host.known_platform import Platform
 from sealcluster.host.network_probe import parse_pod_probe, parse_probe, probe_lines
 from sealcluster.host.next_boot import parse_next_boot
 from sealcluster.host.output import sections, text
@@ -50,8 +51,8 @@ MAX_LEFTOVERS = 100
 """Upper limits (characters, entries) for values that a host reports. They end up in status and messages, and a host must not inflate those."""
 
 
-def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> Script:
-    """The script that gathers the facts for `query`."""
+def facts_script(layout: Layout, query: FactsQuery, nonce: str, known: Platform | None = None) -> Script:
+    """The script that gathers the facts for `query`. It may leave out what is `known`, but not for preflight: users act on that."""
     needs = USUAL | query.needs
     values: dict[str, Value] = {
         "R": layout.prefix,
@@ -78,16 +79,17 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str) -> Script:
         "WANT_PREFLIGHT": query.preflight,
         "WANT_REBOOT": query.reboot,
         "WANT_NEXT_BOOT": query.next_boot,
+        "KNOWN_PLATFORM": "" if known is None or query.preflight else known.stamp,
     }
     return invocation("facts", values | content_values(query.rootfs))
 
 
-def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, started: float) -> HostFacts:
+def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, started: float, known: Platform | None = None) -> HostFacts:
     """Parse the script's output. Raises ValueError if it is incomplete, or if a shutdown has made it unreliable."""
     blocks = sections(output, nonce)
     if not blocks or blocks[-1][0] != "end":
         raise ValueError("the output is incomplete")
-    raw: dict[str, bytes] = dict(reversed(blocks))
+    raw = (known or Platform()).complete(dict(reversed(blocks)))
     if "stopping" in raw:
         raise ValueError("the host is shutting down")
     texts = {title: text(content) for title, content in raw.items()}
@@ -191,7 +193,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         own_elections=frozenset(lines("own-elections")),
         manifests=frozenset(lines("manifests")),
         pod_images=host_records.pod_images(lines("pod-images")),
-        static_pods=host_records.static_pods(lines("static-pods")),
+        static_pods=host_records.static_pods(lines("digests")),
         balancer_crash=_crash(lines("balancer-container")),
         network_probe=parse_probe(query.network, lines("network")),
         pod_probe=parse_pod_probe(query.network, lines("network")),

@@ -96,7 +96,7 @@ def _drifted_files(lines: Lines, rootfs: str, recorded: set[tuple[str, ...]]) ->
     sizes = {path: int(size) for size, _, path in found}
     runnable = {path for size, mode, path in found if int(size) and int(mode, 8) & 0o100}
     emptied = {path for size, mode, path in found if not int(size) and mode != "666"}  # a masked unit is a link to /dev/null
-    digests = {path: digest for digest, path in _rows(lines("image-digests"), rf"([0-9a-f]{{64}})  \.({_PATH})")}
+    digests = {path: digest for digest, path in _rows(lines("digests"), rf"([0-9a-f]{{64}})  \.({_PATH})")}
     # Of two programs with one name, the host has that of the later script, whose items come first in the list.
     seen = set()
     for item in FILES:

@@ -18,6 +18,7 @@ from sealcluster.core.ops import Claim, CleanHost, Job, JobResult, ReleaseHost, 
 from sealcluster.core.ports import FactsQuery, Fence
 from sealcluster.core.redact import Redactor, decode_log, decode_printable
 from sealcluster.host.facts import FACTS_LIMIT, facts_script, parse_facts
+from sealcluster.host.known_platform import Platform
 from sealcluster.host.operations import SHARED, JobFiles, recipe
 from sealcluster.host.output import managed_by_another, owned_by_another_cluster, sections, unclaimed
 from sealcluster.host.scripts import STRICT, Layout, assemble, invocation, nonce, program
@@ -130,8 +131,8 @@ class JobAttempt:
 class JobRunner:
     """Runs jobs on one host over its SSH connection."""
 
-    def __init__(self, connection: Connection, layout: Layout, timeouts: JobTimeouts) -> None:
-        self._connection, self._layout, self._timeouts = connection, layout, timeouts
+    def __init__(self, connection: Connection, layout: Layout, timeouts: JobTimeouts, platform: Platform) -> None:
+        self._connection, self._layout, self._timeouts, self._platform = connection, layout, timeouts, platform
 
     async def run(self, attempt: JobAttempt, query: FactsQuery | None = None) -> JobResult:
         """See `core.ports.HostPort.run`."""
@@ -142,7 +143,7 @@ class JobRunner:
         before = self._connection.contacts
         while True:
             mark = nonce()
-            afterwards = facts_script(self._layout, query, mark) if query else ()
+            afterwards = facts_script(self._layout, query, mark, self._platform) if query else ()
             began = time.monotonic()
             try:
                 answer, output = await self._follow(attempt, archive, afterwards)
@@ -162,7 +163,8 @@ class JobRunner:
             if query is not None and result.rc == 0:
                 try:
                     waited = int(answer["waited"]) / 100
-                    facts = parse_facts(answer["end"][:FACTS_LIMIT], mark, query, output.sent + waited, output.started + waited)
+                    sent, began_there = output.sent + waited, output.started + waited
+                    facts = parse_facts(answer["end"][:FACTS_LIMIT], mark, query, sent, began_there, self._platform)
                     result = replace(result, facts=facts, facts_age=max(0.0, time.monotonic() - began - waited))
                 except (ValueError, LookupError, ArithmeticError) as error:  # the observation that follows reports the cause
                     log.debug("reading the facts after %s on host %s: %s", attempt.job.step, attempt.host, type(error).__name__)

@@ -156,11 +156,12 @@ class Connection:
                         async with self._submitted(live, shell, pieces, stdin) as request:
                             await request.wait_until_started()
                             has_started = request.started_at is not None
-                            if has_started or shell.requests == 1:
+                            is_new_shell = shell.requests == 1
+                            if has_started or is_new_shell:
                                 self.contacts += 1
                             if has_started:
                                 yield request
-                            elif shell.requests == 1:  # an older shell may have ended while it waited, so another one is tried
+                            elif is_new_shell:  # an older shell may have ended while it waited, so another one is tried
                                 raise self._failure_to_start(shell, request, doing)
             except TooMuchOutput:
                 raise output_limit_exceeded(self.name, doing, self._settings.output_limit) from None

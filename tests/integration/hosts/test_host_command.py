@@ -52,3 +52,11 @@ async def test_secrets_of_the_login_are_masked(m1):
 async def test_patience_ends(m1):
     with pytest.raises(TransientError, match=r"running a command did not finish within 0\.5 s"):
         await m1.port().command("sleep 30", within=0.5, on_line=lambda _line: None)
+
+
+@pytest.mark.parametrize(("data_mark", "shells"), [("", 3), ("=logs", 1)])
+async def test_only_a_reader_of_logs_shares_its_shell(m1, data_mark, shells):
+    port, sessions = m1.port(), []
+    for _ in range(3):
+        assert await port.command("cut -d ' ' -f 6 /proc/self/stat", within=30, on_line=sessions.append, data_mark=data_mark) == 0
+    assert len(set(sessions)) == shells

@@ -87,6 +87,35 @@ async def test_the_system_tells_whether_it_needs_a_reboot(m1, file, answer, requ
     assert not (await port.facts(FactsQuery())).reboot_required
 
 
+@pytest.mark.parametrize("event", ["nothing", "boot", "new CPU", "preflight", "failed command"])
+async def test_what_rarely_changes_is_read_only_when_it_may_have(m1, event):
+    m1.file("/proc/sys/kernel").unlink()
+    boot, online = m1.file("/proc/sys/kernel/random/boot_id"), m1.file("/sys/devices/system/cpu/online")
+    for file in (boot, online):
+        file.parent.mkdir(parents=True)
+        file.write_text("0\n")
+
+    async def cpus_before_and_after():
+        m1.box.tool("nproc", "#!/bin/sh\necho 4\n")
+        m1.box.tool("uname", "#!/bin/sh\nexit 1\n" if event == "failed command" else "#!/bin/sh\necho aarch64\n")
+        port = m1.port()
+        first = await port.facts(FactsQuery())
+        m1.box.tool("nproc", "#!/bin/sh\necho 8\n")
+        m1.box.tool("uname", "#!/bin/sh\necho aarch64\n")
+        if file := {"boot": boot, "new CPU": online}.get(event):
+            file.write_text(f"{file.read_text().strip()}1\n")
+        second = await port.facts(FactsQuery(preflight=event == "preflight"))
+        assert (second.arch, second.systemd, second.ipvs) == ("arm64", 252, first.ipvs)
+        return first.cpus, second.cpus
+
+    # The answer also expires at every tenth minute of the uptime, which cannot fall into both attempts.
+    period = time.clock_gettime(time.CLOCK_BOOTTIME) // 600
+    found = await cpus_before_and_after()
+    if time.clock_gettime(time.CLOCK_BOOTTIME) // 600 != period:
+        found = await cpus_before_and_after()
+    assert found == ((4, 4) if event == "nothing" else (4, 8))
+
+
 async def test_missing_directories_are_named(m1):
     m1.file("/etc/my patches").mkdir()
     facts = await m1.port().facts(FactsQuery(directories=("/etc/my patches", "/etc/*", "/etc/machine-id", "/two\nlines")))

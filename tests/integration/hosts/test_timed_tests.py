@@ -7,7 +7,9 @@ import shutil
 import signal
 import socket
 import subprocess
+import threading
 import time
+from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 
@@ -212,6 +214,22 @@ def test_only_a_silent_registry_counts_and_no_other_process_at_its_port(host):
         host.age("registry", 60)
         assert host.parts(query) == [Part.REGISTRY]
     assert host.parts(query) == []
+
+
+@pytest.mark.thorough
+def test_a_silent_port_does_not_count_against_those_that_are_asked_after_it(host):
+    with socket.create_server(("127.0.0.1", 0)) as silent, HTTPServer(("127.0.0.1", 0), BaseHTTPRequestHandler) as healthy:
+        query = FactsQuery(registries=(("silent", silent.getsockname()[1]), ("healthy", healthy.server_port)))
+        for unit, _ in query.registries:
+            host.write(f"etc/systemd/system/{unit}.service")
+        threading.Thread(target=healthy.serve_forever).start()
+        try:
+            assert host.facts(query).pending_tests == ("silent",)
+            host.age("silent", 60)
+            facts = host.facts(query)
+        finally:
+            healthy.shutdown()
+    assert (facts.silent_units, facts.pending_tests) == (("silent",), ())
 
 
 def test_the_last_error_of_kube_proxy_is_read_only_if_the_canary_is_silent(host):

@@ -20,6 +20,7 @@ from sealcluster.host.adapter import SshHost
 from sealcluster.host.etcd import parse_etcd
 from sealcluster.host.facts import parse_facts
 from sealcluster.host.jobs import JobAttempt, JobRunner, JobTimeouts
+from sealcluster.host.known_platform import Platform
 from sealcluster.host.scripts import Layout
 from sealcluster.ssh.connection import Output
 from unit.properties.strategies import as_json, deep, junk, mutated, quick
@@ -82,7 +83,7 @@ class Line:
 
 
 def look(answer, monkeypatch_nonce="N"):
-    host = SshHost("m1", Line(answer), Layout(), JobTimeouts())
+    host = SshHost("m1", Line(answer), Layout(), JobTimeouts(), Platform())
     return asyncio.run(host.facts(ALL))
 
 
@@ -200,7 +201,7 @@ TITLES = ("rc", "log", "out", "running", "other", "free", "fenced", "interrupted
 
 
 def result(answer):
-    return JobRunner(Line(b""), Layout(), JobTimeouts())._parse(RUNNING, answer)
+    return JobRunner(Line(b""), Layout(), JobTimeouts(), Platform())._parse(RUNNING, answer)
 
 
 @quick

@@ -16,6 +16,16 @@ number() {
 	esac
 }
 
+# each_line <function> <lines>: calls it with the words of each line.
+each_line() {
+	lines_left=$2$newline
+	while [ -n "${lines_left%"$newline"}" ]; do
+		# shellcheck disable=SC2086 # the fields of a line are words
+		"$1" ${lines_left%%"$newline"*}
+		lines_left=${lines_left#*"$newline"}
+	done
+}
+
 # path_of <command>: prints the file that the command runs. For one of the image's links, that is its target.
 path_of() {
 	command_path=$(command -v "$1") || return 1

@@ -4,9 +4,15 @@
 # Seconds for which a process may be silent. A Node and the liveness probes of kubeadm get about as long.
 process_patience=60
 
-# Any answer at the port $0 will do: a component calls itself unhealthy for causes that lie elsewhere, too.
+# Asks the ports in its arguments in turn, and prints each that has answered. Any answer will do: a component calls itself unhealthy for causes
+# that lie elsewhere, too.
 # shellcheck disable=SC2016 # the inner shell expands them
-ask_health='trap "" PIPE; exec 3<>"/dev/tcp/127.0.0.1/$0" && printf "GET /healthz HTTP/1.0\r\n\r\n" >&3 && read -r _ <&3; true'
+ask_health='trap "" PIPE
+for port; do
+	{ printf "GET /healthz HTTP/1.0\r\n\r\n" >&3 && read -r _ <&3; } 3<>"/dev/tcp/127.0.0.1/$port"
+	echo "<$port>"
+done'
+queued_tests='' queued_ports=''
 
 # Ends once fewer connections wait at the hexadecimal port $0, by the tables in $1. The kernel completes connections for a process that hangs,
 # and a proxy without backends still accepts them. So only this queue tells the two apart.
@@ -45,7 +51,7 @@ test_disks() {
 	# After an error, XFS and newer versions of ext4 refuse writes but stay mounted as writable. This opens a file and writes nothing.
 	set -- dd if=/dev/null of="$S/owner" conv=nocreat,notrunc
 	# No signal ends a process that waits for a disk, so only its reader has a time limit.
-	if [ ! -s "$test_records/disk.began" ] && said=$(LC_ALL=C exec timeout 3 sh -c "$read_output" sh "$@" </dev/null); then
+	if ! is_awaited disk && said=$(LC_ALL=C exec timeout 3 sh -c "$read_output" sh "$@" </dev/null); then
 		code=0
 		report_at_once disk "$request_timeout"
 	else
@@ -56,7 +62,13 @@ test_disks() {
 # Sets `runtime_silent` if further requests would be in vain.
 test_runtime() {
 	[ -S "$R/run/containerd/containerd.sock" ] || return 0
-	test_quickly_first containerd "$request_timeout" sh -c "$patient_crictl ask '' -t $((request_timeout + 5))s pods -q --latest" "$cri_endpoint"
+	set -- -t "$((request_timeout + 5))s" pods -q --latest
+	code=124 said=''
+	is_awaited containerd || test_in_foreground 3 crictl -r "$cri_endpoint" -i "$cri_endpoint" "$@"
+	case "$code $said" in
+	'124 '* | *'server preface'*) test_patiently containerd "$request_timeout" sh -c "$patient_crictl ask '' $*" "$cri_endpoint" ;;
+	*) report_at_once containerd "$request_timeout" ;;
+	esac
 	case "$code $said" in
 	*'code = Unimplemented'*)
 		said=$(timeout 3 journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$(systemctl show -p InvocationID --value containerd.service)" |
@@ -79,7 +91,29 @@ test_kubelet() {
 	/*) [ -r "$R$resolver" ] || grep -q -e --resolv-conf "$R/var/lib/kubelet/kubeadm-flags.env" || { section missing-resolver && echo "$resolver"; } ;;
 	esac
 	listens 2808 || return 0
-	test_quickly_first kubelet "$process_patience" bash -c "$ask_health" 10248
+	queue_port kubelet 10248
+}
+
+# queue_port <name> <port>: for `ask_queued_ports`.
+queue_port() {
+	queued_tests=$queued_tests$*$newline
+	is_awaited "$1" || queued_ports="$queued_ports $2"
+}
+
+# Healthy processes answer at once, so one process asks them all. One that is silent, and those after it, get a test of their own.
+ask_queued_ports() {
+	answered=''
+	# shellcheck disable=SC2086 # the ports are words
+	[ -z "$queued_ports" ] || answered=$(exec timeout 3 bash -c "$ask_health" bash $queued_ports)
+	each_line report_port "$queued_tests"
+}
+
+# report_port <name> <port>
+report_port() {
+	case $answered in
+	*"<$2>"*) code=0 said='' && report_at_once "$1" "$process_patience" ;;
+	*) test_patiently "$1" "$process_patience" bash -c "$ask_health" bash "$2" ;;
+	esac
 }
 
 # test_accepting <name> <hexadecimal port>: the kubelet's probes keep connecting, so a process that hangs soon has a queue.
@@ -109,17 +143,6 @@ find_process() {
 	number "$process"
 }
 
-# test_each <function> <lines with name and hexadecimal port>
-test_each() {
-	test_function=$1
-	# shellcheck disable=SC2086 # names and ports are words
-	set -- $2
-	while [ $# -ge 2 ]; do
-		"$test_function" "$1" "$2"
-		shift 2
-	done
-}
-
 # test_proxy <name> <hexadecimal port>. Nobody else connects to kube-proxy, so it is asked.
 test_proxy() {
 	name=$1 port=$2
@@ -129,7 +152,7 @@ test_proxy() {
 	elif ! listens "$port"; then
 		test_running "$name" "$process"
 	elif [ "$name" = kube-proxy ]; then
-		test_quickly_first "$name" "$process_patience" bash -c "$ask_health" "$((0x$port))"
+		queue_port "$name" "$((0x$port))"
 	else
 		test_accepting "$name" "$port"
 	fi
@@ -138,7 +161,7 @@ test_proxy() {
 # test_registry <unit> <hexadecimal port>. One with TLS refuses this request, which is an answer too.
 test_registry() {
 	if listens "$2" && [ -f "$R/etc/systemd/system/$1.service" ]; then
-		test_quickly_first "$1" "$process_patience" bash -c "$ask_health" "$((0x$2))"
+		queue_port "$1" "$((0x$2))"
 	else
 		forget_test "$1"
 	fi

@@ -5,16 +5,18 @@ shares_kernel() {
 	[ -e "$R/run/systemd/container" ] || [ ! -e "$R/proc/sys/net/ipv4/neigh/default/gc_thresh1" ]
 }
 
-# describe_files <patterns of the sources> <paths of the texts to compare>. Programs are compared by size: their digests would take a second.
-# shellcheck disable=SC2086 # the arguments are lines, and patterns are to be expanded
+# describe_files <patterns of the sources>. Programs are compared by size: their digests would take a second.
 describe_files() {
-	recorded=$(grep -H '' ./var/lib/sealcluster/image/*.files)
-	section image-list
-	printf '%s\n' "$recorded"
-	section image-digests
-	sha256sum $2
+	# shellcheck disable=SC2086 # the patterns are lines, and are to be expanded
 	set -- $1
-	for line in $recorded; do set -- "$@" ".${line#*:}"; done
+	section image-list
+	for list in ./var/lib/sealcluster/image/*.files; do
+		while read -r line || [ -n "$line" ]; do
+			printf '%s:%s\n' "$list" "$line"
+			set -- "$@" ".$line"
+			line=''
+		done <"$list"
+	done
 	section image-sizes
 	stat -L -c '%s %a %n' "$@"
 }
@@ -88,15 +90,15 @@ describe_binaries() {
 	done
 }
 
-# describe_content <sources> <texts> <settings> <pattern> <modules>: the arguments are lines.
-describe_content() (
-	cd "${R:-/}" || exit
-	IFS='
-'
-	describe_settings "$3" "$4"
+# describe_content <sources> <settings> <pattern> <modules>: the arguments are lines. Call it in the root directory.
+describe_content() {
+	separators=$IFS IFS=$newline
+	describe_settings "$2" "$3"
 	if shares_kernel; then section shared-kernel; fi
 	describe_binaries
-	[ -e "$S/image/kubelet.files" ] || exit 0
-	describe_files "$1" "$2"
-	shares_kernel || describe_modules "$5"
-)
+	if [ -e "$S/image/kubelet.files" ]; then
+		describe_files "$1"
+		shares_kernel || describe_modules "$4"
+	fi
+	IFS=$separators
+}

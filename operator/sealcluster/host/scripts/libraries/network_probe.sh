@@ -188,7 +188,7 @@ has_passed() {
 	[ -z "$senders" ] || has_answered "$1" "$2" "$of_pod"
 }
 
-# plan_attempts <kind> <address> [query or ports]: adds the quick attempts of the host and of a pod.
+# plan_attempts <kind> <address> [bytes of the query, or ports]...: adds the quick attempts of the host and of a pod.
 plan_attempts() {
 	case $1 in
 	pod)
@@ -197,30 +197,21 @@ plan_attempts() {
 		from_both="${from_both}tcp $2 9$newline"
 		;;
 	service) from_both="${from_both}tcp $2 443$newline" ;;
-	dns) from_both="${from_both}dns $2 $3$newline" ;;
-	canary) from_host="${from_host}tcp $2 ${3%% *}$newline" ;;
+	dns) from_both="${from_both}$*$newline" ;;
+	canary) from_host="${from_host}tcp $2 ${3-}$newline" ;;
 	esac
 }
 
-# settle_probe <kind> <address> [query or ports]: prints the outcomes of a probe that has passed, or starts the thorough one.
+# settle_probe <kind> <address> [bytes of the query, or ports]...: prints the outcomes of a probe that has passed, or starts the thorough one.
 settle_probe() {
 	if has_passed "$1" "$2"; then
 		printf '%s answered\n' "$2"
 		[ -z "$senders" ] || [ "$1" = canary ] || printf 'from-pod %s answered\n' "$2"
 	else
-		probe_address "$@" &
+		kind=$1 address=$2
+		shift 2
+		probe_address "$kind" "$address" "$*" &
 	fi
-}
-
-# each_probe <function> <lines>: calls it with the kind, the address and the rest of each line.
-each_probe() {
-	unprobed=$2
-	while [ -n "$unprobed" ]; do
-		probe=${unprobed%%"$newline"*} unprobed=${unprobed#*"$newline"}
-		details="${probe#* } "
-		address=${details%% *} details=${details#* }
-		"$1" "${probe%% *}" "$address" "${details% }"
-	done
 }
 
 # probe_network <lines>: the first is "avoid <namespace>...", the others are "<pod|service|dns|canary> <address> [query or ports]".
@@ -231,7 +222,7 @@ probe_network() {
 	sandboxes=$(pod_sandboxes)
 	choose_senders "${avoided#avoid}" "$sandboxes"
 	from_host='' from_both='' of_pod=''
-	each_probe plan_attempts "$wanted"
+	each_line plan_attempts "$wanted"
 	try_quickly "$from_both$from_host"
 	of_host=$replies
 	if [ -n "$senders" ]; then
@@ -239,7 +230,7 @@ probe_network() {
 		try_quickly "$from_both"
 		of_pod=$replies netns=''
 	fi
-	each_probe settle_probe "$wanted"
+	each_line settle_probe "$wanted"
 	# `read` gets only the first digit of such a setting, and then fails.
 	forwards=''
 	[ -z "$sandboxes" ] || read -r forwards <"$R/proc/sys/net/ipv4/ip_forward"

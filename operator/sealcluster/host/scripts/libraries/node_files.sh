@@ -1,62 +1,92 @@
-# Describes the files that kubeadm has written, with one process for each group of them.
+# Describes the files that kubeadm has written, all with one process.
 # awk reads them with getline, because it would end at an input file that has just been removed.
 
-# describe_manifests: prints the images of the static pods, which of them have their own settings for leader election, and etcd's quota and address.
-describe_manifests() {
-	set --
-	for file in "$R"/etc/kubernetes/manifests/*.yaml; do
-		[ ! -f "$file" ] || set -- "$@" "$file"
-	done
+# describe_node_files <1: with the certificates of the control plane>: prints the images of the static pods, which of them have their own
+# settings for leader election, etcd's quota and address, and the kubelet's API server, certificate and the settings that decide its capacity.
+describe_node_files() {
+	with_certificates=$1
 	etcd_manifest=$R/etc/kubernetes/manifests/etcd.yaml
 	[ -f "$etcd_manifest" ] || etcd_manifest=$S/restore/etcd.yaml
-	[ $# -gt 0 ] || [ -f "$etcd_manifest" ] || return 0
-	awk -v mark="$N" 'function section(title, text) { printf "\n=%s %s\n%s", mark, title, text }
-		BEGIN {
-			for (i = 2; i < ARGC; i++) {
-				name = ARGV[i]
-				sub(/.*\//, "", name)
-				while ((getline <ARGV[i]) > 0) {
-					if (/^ *image: / && !has_image[name]++) images = images "./" name ":" $0 "\n"
-					if (name ~ /^kube-/ && /^[^#]*--leader-elect(=[fF0]|-resource-name)/) elections = elections name "\n"
-					if (name == "etcd.yaml" && /^[^#]*--quota-backend-bytes=/) flags = flags $0 "\n"
-				}
-				close(ARGV[i])
-			}
-			section("pod-images", images)
-			section("own-elections", elections)
-			section("etcd-flags", flags)
-			section("etcd-peer", "")
-			while ((getline <ARGV[1]) > 0) if (sub(/^ *- --initial-advertise-peer-urls=https:\/\//, "") && sub(/:2380$/, "") && /^[0-9.]*$/) print
-		}' "$etcd_manifest" "$@"
-}
-
-# describe_kubelet: prints its API server, the settings that decide its capacity, and its certificate.
-# The file of the certificate also has the private key, which must not leave the host.
-describe_kubelet() {
 	# Until the kubelet has started with new settings, the former ones count.
 	kubelet_config=$S/kubelet-former/config.yaml
 	[ -e "$kubelet_config" ] || kubelet_config=$R/var/lib/kubelet/config.yaml
+	# The arguments of awk are pairs of what to read and a file.
 	set --
-	for file in "$R/etc/kubernetes/kubelet.conf" "$kubelet_config" "$R/var/lib/kubelet/pki/kubelet-client-current.pem"; do
-		[ -f "$file" ] || file=/dev/null
-		set -- "$@" "$file"
+	for file in "$R"/etc/kubernetes/manifests/*.yaml; do
+		[ ! -f "$file" ] || set -- "$@" manifest "$file"
 	done
-	[ -f "$1" ] || [ -f "$2" ] || [ -f "$3" ] || return 0
-	awk -v mark="$N" 'function section(title) { printf "\n=%s %s\n", mark, title }
-		BEGIN {
-			section("kubelet-server")
-			while ((getline <ARGV[1]) > 0) if (sub(/^ *server: /, "")) print
-			section("kubelet-capacity")
-			while ((getline <ARGV[2]) > 0) {
+	[ ! -f "$etcd_manifest" ] || set -- "$@" etcd-peer "$etcd_manifest"
+	[ ! -f "$R/etc/kubernetes/kubelet.conf" ] || set -- "$@" kubelet-server "$R/etc/kubernetes/kubelet.conf"
+	[ ! -f "$kubelet_config" ] || set -- "$@" kubelet-capacity "$kubelet_config"
+	file=$R/var/lib/kubelet/pki/kubelet-client-current.pem
+	[ ! -f "$file" ] || set -- "$@" kubelet-certificate "$file"
+	[ -z "$with_certificates" ] || for file in "$R"/etc/kubernetes/pki/*.crt "$R"/etc/kubernetes/pki/etcd/*.crt "$R"/etc/kubernetes/*.conf; do
+		[ -f "$file" ] || continue
+		case $file in
+		*/ca.crt | */front-proxy-ca.crt) ;;
+		*.crt) set -- "$@" certificate "$file" ;;
+		*) set -- "$@" kubeconfig "$file" ;;
+		esac
+	done
+	[ $# -gt 0 ] || return 0
+	# The kubelet's certificate and the kubeconfigs share their files with private keys, which must not leave the host.
+	awk -v mark="$N" 'function section(title, text) { printf "\n=%s %s\n%s", mark, title, text }
+		function read_manifest(file,   name, has_image) {
+			name = file
+			sub(/.*\//, "", name)
+			while ((getline <file) > 0) {
+				if (/^ *image: / && !has_image++) images = images "./" name ":" $0 "\n"
+				if (name ~ /^kube-/ && /^[^#]*--leader-elect(=[fF0]|-resource-name)/) elections = elections name "\n"
+				if (name == "etcd.yaml" && /^[^#]*--quota-backend-bytes=/) flags = flags $0 "\n"
+			}
+		}
+		function print_peer(file) {
+			section("etcd-peer", "")
+			while ((getline <file) > 0) if (sub(/^ *- --initial-advertise-peer-urls=https:\/\//, "") && sub(/:2380$/, "") && /^[0-9.]*$/) print
+		}
+		function print_server(file) {
+			section("kubelet-server", "")
+			while ((getline <file) > 0) if (sub(/^ *server: /, "")) print
+		}
+		function print_capacity(file,   wanted) {
+			section("kubelet-capacity", "")
+			while ((getline <file) > 0) {
 				if (/^[^ -]/) wanted = /^(kind|maxPods|podsPerCore|evictionHard|(kube|system)Reserved|reserved(Memory|SystemCPUs)):/ ||
 					/^(cpu|memory|topology)Manager(Policy|PolicyOptions|Scope):/
 				if (wanted) print
 			}
-			section("kubelet-certificate")
-			while ((getline <ARGV[3]) > 0) {
+		}
+		function print_kubelet_certificate(file,   inside) {
+			section("kubelet-certificate", "")
+			while ((getline <file) > 0) {
 				if (/^-----BEGIN CERTIFICATE-----/) inside = 1
 				if (inside) print
 				if (inside && /^-----END /) break
 			}
+		}
+		function print_certificate(kind, file,   name, lines) {
+			name = file
+			sub(/.*\/etc\/kubernetes\/(pki\/)?/, "", name)
+			sub(/\.crt$/, "", name)
+			while ((getline <file) > 0) {
+				if (!lines++) section(kind " " name, "")
+				if (kind == "certificate") print; else if ($1 == "client-certificate-data:") print $2
+			}
+		}
+		BEGIN {
+			for (i = 1; i < ARGC; i += 2) {
+				kind = ARGV[i]
+				file = ARGV[i + 1]
+				if (kind == "manifest") read_manifest(file)
+				else if (kind == "etcd-peer") print_peer(file)
+				else if (kind == "kubelet-server") print_server(file)
+				else if (kind == "kubelet-capacity") print_capacity(file)
+				else if (kind == "kubelet-certificate") print_kubelet_certificate(file)
+				else print_certificate(kind, file)
+				close(file)
+			}
+			section("pod-images", images)
+			section("own-elections", elections)
+			section("etcd-flags", flags)
 		}' "$@"
 }

@@ -95,7 +95,7 @@ await_test() {
 
 # forget_test <name>: for a part that has answered.
 forget_test() {
-	[ ! -s "$test_records/$1.began" ] || rm -f "$test_records/$1.began" "$test_records/$1.result"
+	! is_awaited "$1" || rm -f "$test_records/$1.began" "$test_records/$1.result"
 }
 
 # test_patiently <name> <patience> <command>...: for a part that has not answered at once.
@@ -106,14 +106,7 @@ test_patiently() {
 	[ "$code" != 0 ] || forget_test "$tested"
 }
 
-# test_quickly_first <name> <patience> <command>...: for a request that may be repeated. A part that answers at once needs no records.
-test_quickly_first() {
-	tested=$1 patience=$2 code=124
-	shift 2
-	[ -s "$test_records/$tested.began" ] || test_in_foreground 3 "$@"
-	if [ "$code" = 124 ]; then
-		test_patiently "$tested" "$patience" "$@"
-	else
-		report_at_once "$tested" "$patience"
-	fi
+# is_awaited <name>: has an earlier observation left this test running or failed? Other tests are first tried without records.
+is_awaited() {
+	[ -s "$test_records/$1.began" ]
 }

@@ -7,6 +7,9 @@
 # Inputs: IMAGE_ROOT IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
 # Uses: next_boot forbidden_modules
 # Inputs: WANT_NEXT_BOOT
+# Uses: platform
+# Inputs: KNOWN_PLATFORM
+cd "${R:-/}" || exit 1
 # Each call of crictl would start a thread for each processor.
 export GOMAXPROCS=1
 section date
@@ -27,18 +30,10 @@ for field in product_serial chassis_serial chassis_type; do show "$field" "$R/sy
 show hostname "$R/proc/sys/kernel/hostname"
 show boot-id "$R/proc/sys/kernel/random/boot_id"
 boot=$line
-section arch
-uname -m
-section cpus
-nproc 2>/dev/null || grep -c '^processor' "$R/proc/cpuinfo"
+describe_platform "$KNOWN_PLATFORM"
 section memory
 read -r _ kib _ <"$R/proc/meminfo" && printf '%s\n' "$kib"
 [ -e "$R/sys/fs/cgroup/cgroup.controllers" ] && section cgroup2
-if [ -d "$R/run/systemd/system" ]; then
-	section systemd
-	systemctl --version 2>/dev/null
-fi
-if [ -e "$R/proc/net/ip_vs" ] || modprobe -n -q ip_vs 2>/dev/null; then section ipvs; fi
 if firewalld_on; then section firewalld; fi
 if ufw_on; then section ufw; fi
 if [ -e "$S/firewall" ] && stored_rules | cmp -s - "$S/firewall"; then section firewall-intact; fi
@@ -85,13 +80,6 @@ section manifests
 for f in "$R"/etc/kubernetes/manifests/*; do
 	[ -f "$f" ] && printf '%s\n' "${f##*/}"
 done
-describe_manifests 2>/dev/null
-
-section static-pods
-[ -d "$S/manifests" ] &&
-	(cd "${R:-/}" && exec sha256sum etc/kubernetes/manifests/*.yaml var/lib/sealcluster/manifests/*.yaml var/lib/sealcluster/manifests/healthy/*.yaml) 2>/dev/null
-
-describe_kubelet 2>/dev/null
 
 # Only adopted hosts have no managed files. Nothing moves their clients to another API server.
 if [ -e "$R/etc/kubernetes/kubelet.conf" ] && [ ! -e "$S/managed" ]; then
@@ -167,10 +155,11 @@ printf '%s\n' "$managed"
 section digests
 # shellcheck disable=SC2086 # the lists are lines
 (
-	cd "${R:-/}" || exit
-	set -- etc/kubernetes/pki/api-server/*.yaml
-	set -f
 	IFS=$newline paths=$FILES
+	set -- etc/kubernetes/pki/api-server/*.yaml $IMAGE_TEXTS
+	[ ! -d "$S/manifests" ] ||
+		set -- "$@" etc/kubernetes/manifests/*.yaml var/lib/sealcluster/manifests/*.yaml var/lib/sealcluster/manifests/healthy/*.yaml
+	set -f
 	# A long list would take the shell long, and may not fit into one command line.
 	if [ "${#managed}" -gt 30000 ]; then
 		printf '%s\n' "$managed" | cut -c 68- | tr '\n' '\000' | xargs -0 sha256sum --
@@ -179,6 +168,7 @@ section digests
 	for line in $managed; do paths=$paths$newline${line#*/}; done
 	exec sha256sum -- $paths "$@"
 ) 2>/dev/null
+describe_node_files "$WANT_CERTS" 2>/dev/null
 
 # `systemctl show` would also tell which units exist, but systemd then sends all their properties, which takes three times as long.
 set --
@@ -201,10 +191,11 @@ if [ -n "$is_node" ]; then
 	test_units "$states" "$@"
 	test_runtime
 	test_kubelet
-	test_each test_proxy "$PROXIES"
-	test_each test_registry "$REGISTRIES"
+	each_line test_proxy "$PROXIES"
+	each_line test_registry "$REGISTRIES"
+	ask_queued_ports
 	[ -z "$WANT_POD" ] || [ -n "${runtime_silent:-}" ] || test_pod
-	test_each test_static_pod "$STATIC_PODS"
+	each_line test_static_pod "$STATIC_PODS"
 fi 2>/dev/null
 [ -z "$REGISTRY" ] || has_images "$R$REGISTRY/docker/registry/v2" || section registry-empty
 if [ -n "$REGISTRY" ]; then
@@ -214,7 +205,7 @@ if [ -n "$REGISTRY" ]; then
 fi
 
 if [ -n "$IMAGE_SETTINGS" ] && [ -n "$is_node" ]; then
-	describe_content "$IMAGE_SOURCES" "$IMAGE_TEXTS" "$IMAGE_SETTINGS" "$IMAGE_NAMES" "$IMAGE_MODULES" 2>/dev/null
+	describe_content "$IMAGE_SOURCES" "$IMAGE_SETTINGS" "$IMAGE_NAMES" "$IMAGE_MODULES" 2>/dev/null
 	describe_containerd "$IMAGE_ROOT" 2>/dev/null
 fi
 
@@ -225,24 +216,15 @@ if [ -n "$DIRECTORIES" ]; then
 	done
 fi
 
-# for_each_probe <function>: calls it with the address, the port, and the static pod that must be there, if the probe names one.
-for_each_probe() {
-	probes=$PROBE$newline
-	while [ -n "$probes" ]; do
-		# shellcheck disable=SC2086 # the fields of a line are words
-		set -- "$1" ${probes%%"$newline"*} ''
-		probes=${probes#*"$newline"}
-		if [ -z "$4" ] || [ -e "$R/etc/kubernetes/manifests/$4" ]; then "$@"; fi
-	done
-}
-
 # Connects to all its arguments side by side. bash names the one that was refused in its error.
 # shellcheck disable=SC2016 # bash expands them, not this shell
 connect_to_all='for target; do { exec 3<>"$target" && echo "$target: open"; } & done
 trap "kill \$(jobs -p) 2>/dev/null" TERM
 wait'
 
+# add_target <address> <port> [static pod that must be there]
 add_target() {
+	[ -z "${3-}" ] || [ -e "$R/etc/kubernetes/manifests/$3" ] || return 0
 	targets="$targets /dev/tcp/$1/$2"
 }
 
@@ -255,7 +237,7 @@ show_reply() {
 
 # Shows the newest container of a load balancer that does not answer, and its last lines.
 show_silent_balancer() {
-	[ -n "$3" ] || return 0
+	[ -n "${3-}" ] && [ -e "$R/etc/kubernetes/manifests/$3" ] || return 0
 	case $replies in *"/dev/tcp/$1/$2: open"*) return 0 ;; esac
 	pod=$(exec timeout 3 crictl pods -q --state ready --label "component=${3%.yaml}")
 	[ -n "$pod" ] && container=$(exec timeout 3 crictl ps -a -q --pod "${pod%%"$newline"*}") && [ -n "$container" ] || return 0
@@ -265,11 +247,11 @@ show_silent_balancer() {
 if [ -n "$PROBE" ]; then
 	section answers
 	targets='' replies=''
-	for_each_probe add_target
+	each_line add_target "$PROBE"
 	# shellcheck disable=SC2086 # the targets are words
 	[ -z "$targets" ] || replies=$(exec timeout 2 bash -c "$connect_to_all" bash $targets 2>&1)
-	for_each_probe show_reply
-	for_each_probe show_silent_balancer 2>/dev/null
+	each_line show_reply "$PROBE"
+	each_line show_silent_balancer "$PROBE" 2>/dev/null
 fi
 
 if [ -n "$NETWORK" ]; then
@@ -315,25 +297,6 @@ printf '%s\n' "$reboot_request"
 if [ -n "$WANT_REBOOT$reboot_request" ] && shutdown_blocked; then section shutdown-blocked; fi
 
 [ -z "$WANT_NEXT_BOOT" ] || describe_next_boot 2>/dev/null
-
-if [ -n "$WANT_CERTS" ]; then
-	set --
-	for f in "$R"/etc/kubernetes/pki/*.crt "$R"/etc/kubernetes/pki/etcd/*.crt "$R"/etc/kubernetes/*.conf; do
-		case $f in
-		*/ca.crt | */front-proxy-ca.crt) ;;
-		*) [ -f "$f" ] && set -- "$@" "$f" ;;
-		esac
-	done
-	[ $# -eq 0 ] || awk -v mark="$N" '
-		FNR == 1 {
-			name = FILENAME
-			sub(/.*\/etc\/kubernetes\/(pki\/)?/, "", name)
-			kind = sub(/\.crt$/, "", name) ? "certificate" : "kubeconfig"
-			printf "\n=%s %s %s\n", mark, kind, name
-		}
-		kind == "certificate" { print; next }
-		$1 == "client-certificate-data:" { print $2 }' "$@"
-fi
 
 if [ -n "$WANT_ETCD" ]; then
 	show etcd-divergence "$S/etcd-divergence"
