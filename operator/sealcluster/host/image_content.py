@@ -130,7 +130,7 @@ def _source(item: Item, rootfs: str) -> str:
 
 def _settings(lines: Lines) -> Iterator[KernelSetting]:
     """Yield the settings of the list that the host's kernel has."""
-    values = {path: int(value) for path, value in _rows(lines("kernel-values"), rf"\.({_PATH}):({_NUMBER})")}
+    values = {path: int(value) for path, value in _rows(lines("kernel-lines"), rf"\.({_PATH}):({_NUMBER})")}
     order = _order_at_boot([line.removeprefix(".") for line in lines("kernel-files")])
     assigned: dict[str, dict[str, int]] = {}
     for path, written, value in _rows(lines("kernel-lines"), rf"\.(/[^:]{{1,200}}):\s*-?([-./\w]+)\s*=\s*({_NUMBER})\s*(?:[#;].*)?"):

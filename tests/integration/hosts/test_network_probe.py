@@ -145,6 +145,15 @@ def test_nothing_is_sent_to_a_pod_address_that_only_the_default_route_covers(pai
     assert probe(pair[0], pods=(BEYOND_THE_GATEWAY,)) == [Outcome.UNROUTED]
 
 
+@pytest.mark.parametrize("route", [None, "unreachable", "blackhole"])
+def test_an_address_without_a_route_does_not_take_that_of_the_next_one(pair, route):
+    host, _ = pair
+    if route:
+        run("ip", "-n", host, "route", "add", route, BEYOND_THE_GATEWAY)
+    query = NetworkQuery(pods=(BEYOND_THE_GATEWAY, PEER))
+    assert parse_probe(query, lines_of(host, query, "/nonexistent")) == {BEYOND_THE_GATEWAY: Outcome.UNROUTED, PEER: Outcome.ANSWERED}
+
+
 def test_a_path_that_drops_only_packets_of_full_size_is_told_from_a_firewall_without_icmp(pair):
     host, peer = pair
     run("ip", "-n", peer, "link", "set", "eth0", "mtu", "8900")

@@ -111,9 +111,17 @@ ask_queued_ports() {
 # report_port <name> <port>
 report_port() {
 	case $answered in
-	*"<$2>"*) code=0 said='' && report_at_once "$1" "$process_patience" ;;
-	*) test_patiently "$1" "$process_patience" bash -c "$ask_health" bash "$2" ;;
+	*"<$2>"*)
+		code=0 said=''
+		report_at_once "$1" "$process_patience"
+		return
+		;;
 	esac
+	if [ "$1" = kube-proxy ] && ! find_process "$1"; then # the port is somebody else's
+		forget_test "$1"
+	else
+		test_patiently "$1" "$process_patience" bash -c "$ask_health" bash "$2"
+	fi
 }
 
 # test_accepting <name> <hexadecimal port>: the kubelet's probes keep connecting, so a process that hangs soon has a queue.
@@ -143,18 +151,18 @@ find_process() {
 	number "$process"
 }
 
-# test_proxy <name> <hexadecimal port>. Nobody else connects to kube-proxy, so it is asked.
+# test_proxy <name> <hexadecimal port>. Nobody else connects to kube-proxy, so it is asked. Its container is looked for only in case of doubt.
 test_proxy() {
 	name=$1 port=$2
 	[ "$name" = kube-proxy ] || [ -f "$R/etc/kubernetes/manifests/$name.yaml" ] || return 0
-	if ! find_process "$name"; then
-		forget_test "$name"
-	elif ! listens "$port"; then
-		test_running "$name" "$process"
+	if ! listens "$port"; then
+		if find_process "$name"; then test_running "$name" "$process"; else forget_test "$name"; fi
 	elif [ "$name" = kube-proxy ]; then
 		queue_port "$name" "$((0x$port))"
-	else
+	elif listens "$port+" && find_process "$name"; then
 		test_accepting "$name" "$port"
+	else
+		forget_test "$name"
 	fi
 }
 

@@ -24,9 +24,7 @@ describe_files() {
 # describe_settings <paths below /proc/sys> <pattern of their names>
 # shellcheck disable=SC2086 # the paths are lines
 describe_settings() {
-	pattern=$2
-	section kernel-values
-	grep -H '' $1
+	setting_paths=$1 pattern=$2
 	section kernel-read-only
 	for file in $1; do [ -w "$file" ] || printf '%s\n' "$file"; done
 	set --
@@ -37,7 +35,8 @@ describe_settings() {
 	section kernel-files
 	printf '%s\n' "$@"
 	section kernel-lines
-	grep -H -E "^[[:space:]]*-?($pattern)[[:space:]]*=" "$@" ./etc/sysctl.conf ./etc/ufw/sysctl.conf
+	# It prints the kernel's values, and the lines of these files that set them.
+	grep -H -E -e '^-?[0-9]+$' -e "^[[:space:]]*-?($pattern)[[:space:]]*=" $setting_paths "$@" ./etc/sysctl.conf ./etc/ufw/sysctl.conf
 }
 
 # describe_modules <names>. A module that is built in, or that the kernel lacks, is not in modules.dep.

@@ -1,9 +1,22 @@
-# Describes the mounts at or above the host's data directories. It starts two processes.
+# Describes the mounts at or above the host's data directories.
 # Uses: data_markers
 
 # add_directory <kind> <directory>
 add_directory() {
 	[ "$1" = volumes ] || directories=$directories$newline$R$2
+}
+
+# are_real_paths <lines>: is each of them in its plain form, and without a link on its way?
+are_real_paths() {
+	paths_left=$1$newline
+	while [ -n "$paths_left" ]; do
+		way=${paths_left%%"$newline"*} paths_left=${paths_left#*"$newline"}
+		case $way in *//* | */.* | */ | [!/]*) return 1 ;; esac
+		while [ -n "$way" ]; do
+			[ ! -L "$way" ] || return 1
+			way=${way%/*}
+		done
+	done
 }
 
 # describe_mounts <directory of the registry's content>
@@ -12,7 +25,8 @@ describe_mounts() {
 	each_data_directory add_directory ''
 	# Without the targets of links, a disk would seem to be no longer needed. So the observation fails then.
 	# shellcheck disable=SC2086 # the directories are lines
-	directories=$(set -f && IFS=$newline && printf '%s\n' "$directories" && exec readlink -m $directories) || exit 1
+	are_real_paths "$directories" ||
+		directories=$(set -f && IFS=$newline && printf '%s\n' "$directories" && exec readlink -m $directories) || exit 1
 	section data-directories
 	directories=$directories prefix=$R awk -v mark="$N" '
 		BEGIN {

@@ -29,10 +29,10 @@ udp_refused() {
 	is_refusal "$(LC_ALL=C exec bash -c 'exec 3<>"/dev/udp/$0/9" && dd if=/dev/zero bs="$1" count=1 >&3 && read -r -t 1.2 -n 1 <&3' "$1" "$2" 2>&1)"
 }
 
-# find_way <address of a pod>: sets `size` to the bytes of a datagram that fills the route's MTU. Fails if only the default route leads there:
-# outside of the cluster, the address may be somebody else's.
-find_way() {
-	route=$(exec ip -4 route get fibmatch "$1" 2>/dev/null)
+# measure_route <route to a pod>: sets `size` to the bytes of a datagram that fills the route's MTU. Fails if there is none, or only the default
+# route: outside of the cluster, the address may be somebody else's.
+measure_route() {
+	route=$1
 	case $route in '' | default*) return 1 ;; esac
 	value_of dev "$route" && device=$value
 	value_of mtu "$route"
@@ -44,7 +44,7 @@ find_way() {
 
 # probe_pod <address>. A refusal is an answer too, so the closed port 9 needs no server and fills no log.
 probe_pod() {
-	if ! find_way "$1"; then
+	if ! measure_route "$(exec ip -4 route get fibmatch "$1" 2>/dev/null)"; then
 		outcome=unrouted
 		return
 	fi
@@ -188,11 +188,30 @@ has_passed() {
 	[ -z "$senders" ] || has_answered "$1" "$2" "$of_pod"
 }
 
+# add_route_request <kind> <address>...
+add_route_request() {
+	[ "$1" != pod ] || route_requests="${route_requests}route get fibmatch $2$newline"
+}
+
+# find_routes <lines of the probes>: sets `routes` to a line for each pod. `ip` ends at an address without a route, so that the pods from there
+# on get only the thorough probe.
+find_routes() {
+	route_requests='' routes=''
+	each_line add_route_request "$1"
+	[ -n "$route_requests" ] || return 0
+	routes=$(
+		exec ip -4 -o -batch - 2>/dev/null <<-END
+			$route_requests
+		END
+	)$newline
+}
+
 # plan_attempts <kind> <address> [bytes of the query, or ports]...: adds the quick attempts of the host and of a pod.
 plan_attempts() {
 	case $1 in
 	pod)
-		find_way "$2" || return 0
+		next_route=${routes%%"$newline"*} routes=${routes#*"$newline"}
+		measure_route "$next_route" || return 0
 		from_host="${from_host}udp $2 $size$newline"
 		from_both="${from_both}tcp $2 9$newline"
 		;;
@@ -222,6 +241,7 @@ probe_network() {
 	sandboxes=$(pod_sandboxes)
 	choose_senders "${avoided#avoid}" "$sandboxes"
 	from_host='' from_both='' of_pod=''
+	find_routes "$wanted"
 	each_line plan_attempts "$wanted"
 	try_quickly "$from_both$from_host"
 	of_host=$replies

@@ -82,7 +82,7 @@ await_test() {
 	read_test "$tested"
 	began=${began:-$now}
 	seconds=$((seconds + ${began%.*} - ${now%.*}))
-	[ "$seconds" -le 0 ] || flock -w "$seconds" "$test_records/$tested.lock" true
+	[ "$seconds" -le 0 ] || await_unlocked "$seconds" "$test_records/$tested.lock"
 	read_test "$tested"
 	section test "$tested"
 	printf '%s\n' "$patience ${began:=$now} $now" "$code $result_of $ended" "$said"
