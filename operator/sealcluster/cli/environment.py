@@ -107,7 +107,8 @@ class Shell(Protocol):
     async def command(self, text: str, *, within: float, on_line: Callable[[str], None], data_mark: str = "") -> int:
         """Runs a shell text as root for at most `within` seconds and returns its exit code. Passes on each line of both output streams.
 
-        The login's secrets are masked, except in lines that begin with `data_mark`.
+        The login's secrets are masked, except in lines that begin with `data_mark`. A command that has one is our own reader:
+        it shares the connection's shell, and raises TransientError if it is cut short.
         """
 
 

@@ -24,7 +24,8 @@ from sealcluster.host.scripts import Layout, nonce, program
 from sealcluster.host.transfer import Transfers
 from sealcluster.host.uplink import FAR_UPLOADS, NEAR_UPLOADS
 from sealcluster.ssh.channel import Clock
-from sealcluster.ssh.connection import Connection
+from sealcluster.ssh.connection import Connection, is_killed
+from sealcluster.ssh.errors import connection_lost
 from sealcluster.ssh.pool import Pool
 from sealcluster.ssh.settings import SshCounters, SshSettings
 from sealcluster.ssh.tunnel import open_tunnel
@@ -127,6 +128,8 @@ class SshHost(Transfers):
 
         doing, is_of_user = "running a command", not data_mark
         output = await self._connection.execute(COMMAND, text.encode(), within=within, doing=doing, on_line=take, alone=is_of_user)
+        if not is_of_user and is_killed(output.rc):  # a parser must not take a part of the output for all of it
+            raise connection_lost(self._name, doing)
         if output.stdout:
             take(output.stdout.decode(errors="backslashreplace"))
         return output.rc

@@ -24,9 +24,6 @@ class Platform:
         """Return the sections of an observation with those that it has left out, or remember them if it has them."""
         if "platform" not in sections:
             return {**self._sections, **sections}
-        # A host that is short of memory may have failed to start a command. The next observation asks again.
-        is_whole = all(sections.get(title, b"").strip() for title in ("arch", "cpus"))
-        self.stamp = printable(text(sections["platform"]), _MAX_LENGTH) if is_whole else ""
-        if is_whole:
-            self._sections = {title: sections[title][:_MAX_LENGTH] for title in _SECTIONS if title in sections}
+        self.stamp = printable(text(sections["platform"]), _MAX_LENGTH)
+        self._sections = {title: sections[title][:_MAX_LENGTH] for title in _SECTIONS if title in sections}
         return dict(sections)

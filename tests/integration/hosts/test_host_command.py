@@ -60,3 +60,8 @@ async def test_only_a_reader_of_logs_shares_its_shell(m1, data_mark, shells):
     for _ in range(3):
         assert await port.command("cut -d ' ' -f 6 /proc/self/stat", within=30, on_line=sessions.append, data_mark=data_mark) == 0
     assert len(set(sessions)) == shells
+
+
+async def test_a_reader_that_is_cut_short_fails(m1):
+    with pytest.raises(TransientError, match="connection"):
+        await m1.port().command("echo half; kill -KILL $$", within=30, on_line=lambda _line: None, data_mark="=logs")

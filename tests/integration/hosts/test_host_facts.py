@@ -2,6 +2,7 @@
 
 import asyncio
 import base64
+import hashlib
 import os
 import platform
 import shutil
@@ -87,8 +88,10 @@ async def test_the_system_tells_whether_it_needs_a_reboot(m1, file, answer, requ
     assert not (await port.facts(FactsQuery())).reboot_required
 
 
-@pytest.mark.parametrize("event", ["nothing", "boot", "new CPU", "preflight", "failed command"])
+@pytest.mark.parametrize("event", ["nothing", "boot", "new CPU", "preflight", "uname", "systemctl", "modprobe"])
 async def test_what_rarely_changes_is_read_only_when_it_may_have(m1, event):
+    answers = {"uname": "aarch64", "systemctl": "systemd 252", "modprobe": ">/dev/null"}
+    m1.file("/proc/net").unlink()  # this machine may have loaded IPVS
     m1.file("/proc/sys/kernel").unlink()
     boot, online = m1.file("/proc/sys/kernel/random/boot_id"), m1.file("/sys/devices/system/cpu/online")
     for file in (boot, online):
@@ -97,15 +100,17 @@ async def test_what_rarely_changes_is_read_only_when_it_may_have(m1, event):
 
     async def cpus_before_and_after():
         m1.box.tool("nproc", "#!/bin/sh\necho 4\n")
-        m1.box.tool("uname", "#!/bin/sh\nexit 1\n" if event == "failed command" else "#!/bin/sh\necho aarch64\n")
+        for tool, answer in answers.items():
+            m1.box.tool(tool, "#!/bin/sh\nkill -KILL $$\n" if tool == event else f"#!/bin/sh\necho {answer}\n")
         port = m1.port()
         first = await port.facts(FactsQuery())
         m1.box.tool("nproc", "#!/bin/sh\necho 8\n")
-        m1.box.tool("uname", "#!/bin/sh\necho aarch64\n")
+        for tool, answer in answers.items():
+            m1.box.tool(tool, f"#!/bin/sh\necho {answer}\n")
         if file := {"boot": boot, "new CPU": online}.get(event):
             file.write_text(f"{file.read_text().strip()}1\n")
         second = await port.facts(FactsQuery(preflight=event == "preflight"))
-        assert (second.arch, second.systemd, second.ipvs) == ("arm64", 252, first.ipvs)
+        assert (second.arch, second.systemd, second.ipvs) == ("arm64", 252, True)
         return first.cpus, second.cpus
 
     # The answer also expires at every tenth minute of the uptime, which cannot fall into both attempts.
@@ -238,6 +243,39 @@ async def test_the_facts_of_a_control_plane_host_have_its_certificates(m1):
     assert facts.manifests == {"etcd.yaml"}
     assert "/etc/kubernetes/admin.conf" in facts.leftovers
     assert (await m1.port().facts(FactsQuery())).certificates == {}
+
+
+@pytest.mark.parametrize("count", [3, 400])
+async def test_a_missing_file_hides_no_other_from_a_sha256sum_that_ends_there(m1, count):
+    """That of the Rust coreutils does."""
+    real = shutil.which("sha256sum")
+    m1.box.tool("sha256sum", f'#!/bin/sh\nfor file; do [ "$file" = -- ] || {real} "$file" || exit; done\n')
+    paths = [f"/etc/managed-{number}" for number in range(count)]
+    for path in ("/etc/kubernetes/manifests/etcd.yaml", "/var/lib/sealcluster/manifests/etcd.yaml", *paths[1:]):
+        m1.file(path).parent.mkdir(parents=True, exist_ok=True)
+        m1.file(path).write_text("text")
+    expected = hashlib.sha256(b"text").hexdigest()
+    (m1.box.state / "managed").write_text("".join(f"{expected}  {path}\n" for path in paths))
+    m1.file("/etc/unreadable").symlink_to("/proc/self/mem")
+    facts = await m1.port().facts(FactsQuery(files=("/etc/missing", "/etc/unreadable")))
+    assert [facts.files[path].actual for path in paths] == [None] + [expected] * (count - 1)
+    assert facts.static_pods["etcd.yaml"].actual == expected
+
+
+async def test_a_read_error_costs_only_the_facts_of_its_file_and_no_key_leaves_the_host(m1):
+    certificate = "-----BEGIN CERTIFICATE-----\nAAAA\n"
+    key = "-----BEGIN EC PRIVATE KEY-----\nBBBB\n-----END EC PRIVATE KEY-----\n"
+    for path, text in {
+        "/etc/kubernetes/manifests/kube-scheduler.yaml": "    image: scheduler:1\n",
+        "/etc/kubernetes/pki/apiserver.crt": certificate + key,
+        "/var/lib/kubelet/pki/kubelet-client-current.pem": certificate + key,
+    }.items():
+        m1.file(path).parent.mkdir(parents=True, exist_ok=True)
+        m1.file(path).write_text(text)
+    m1.file("/etc/kubernetes/manifests/etcd.yaml").symlink_to("/proc/self/mem")
+    facts = await m1.port().facts(FactsQuery(certificates=True))
+    assert list(facts.pod_images.values()) == ["scheduler:1"]
+    assert (facts.certificates, facts.kubelet_certificate) == ({"apiserver": certificate}, certificate.strip())
 
 
 CRICTL = """#!/bin/sh

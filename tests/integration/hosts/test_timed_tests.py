@@ -133,8 +133,8 @@ def test_containerd_and_the_disk_get_two_minutes(host, monkeypatch, tool, test, 
     with socket.socket(socket.AF_UNIX) as runtime:
         runtime.bind("containerd.sock")
     host.tool("crictl", "#!/bin/sh\n")
-    deaf = "trap '' TERM" if tool == "dd" else ""
-    host.tool(tool, f"#!/bin/sh\n{deaf}\nexec flock {host.gate.name} true\n")
+    # No signal ends a process that waits for a disk.
+    host.tool(tool, f"#!/bin/sh\ntrap '' TERM\nexec flock {host.gate.name} true\n")
     assert host.parts(FactsQuery()) == [Part.UNANSWERED]
     host.age(test, 120)
     assert host.parts(FactsQuery()) == [part]

@@ -4,8 +4,8 @@
 # Seconds for which a process may be silent. A Node and the liveness probes of kubeadm get about as long.
 process_patience=60
 
-# Asks the ports in its arguments in turn, and prints each that has answered. Any answer will do: a component calls itself unhealthy for causes
-# that lie elsewhere, too.
+# Asks the ports in its arguments in turn, and prints each that has answered or refused. Any answer will do: a component calls itself unhealthy
+# for causes that lie elsewhere, too.
 # shellcheck disable=SC2016 # the inner shell expands them
 ask_health='trap "" PIPE
 for port; do
@@ -62,13 +62,15 @@ test_disks() {
 # Sets `runtime_silent` if further requests would be in vain.
 test_runtime() {
 	[ -S "$R/run/containerd/containerd.sock" ] || return 0
-	set -- -t "$((request_timeout + 5))s" pods -q --latest
-	code=124 said=''
-	is_awaited containerd || test_in_foreground 3 crictl -r "$cri_endpoint" -i "$cri_endpoint" "$@"
-	case "$code $said" in
-	'124 '* | *'server preface'*) test_patiently containerd "$request_timeout" sh -c "$patient_crictl ask '' $*" "$cri_endpoint" ;;
-	*) report_at_once containerd "$request_timeout" ;;
-	esac
+	# The shell in between ends at the time limit, also if crictl waits for a disk.
+	set -- sh -c "$patient_crictl ask '' -t $((request_timeout + 5))s pods -q --latest" "$cri_endpoint"
+	code=124
+	is_awaited containerd || test_in_foreground 3 "$@"
+	if [ "$code" = 124 ]; then
+		test_patiently containerd "$request_timeout" "$@"
+	else
+		report_at_once containerd "$request_timeout"
+	fi
 	case "$code $said" in
 	*'code = Unimplemented'*)
 		said=$(timeout 3 journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$(systemctl show -p InvocationID --value containerd.service)" |
@@ -94,7 +96,7 @@ test_kubelet() {
 	queue_port kubelet 10248
 }
 
-# queue_port <name> <port>: for `ask_queued_ports`.
+# queue_port <name> <port>: adds a test for `ask_queued_ports`. A port whose earlier test is still awaited gets no quick attempt.
 queue_port() {
 	queued_tests=$queued_tests$*$newline
 	is_awaited "$1" || queued_ports="$queued_ports $2"

@@ -200,6 +200,8 @@ find_routes() {
 	each_line add_route_request "$1"
 	[ -n "$route_requests" ] || return 0
 	routes=$(
+		# bash before 5.1 puts the requests into a file that it deletes at once. That must not be on a disk.
+		TMPDIR=/run
 		exec ip -4 -o -batch - 2>/dev/null <<-END
 			$route_requests
 		END

@@ -29,8 +29,21 @@ describe_node_files() {
 		esac
 	done
 	[ $# -gt 0 ] || return 0
-	# The kubelet's certificate and the kubeconfigs share their files with private keys, which must not leave the host.
-	awk -v mark="$N" 'function section(title, text) { printf "\n=%s %s\n%s", mark, title, text }
+	if ! described=$(read_node_files "$@"); then
+		# mawk ends at a read error. That must not cost the facts of the other files.
+		for _ in $(seq $(($# / 2))); do
+			! cat "$2" >/dev/null || set -- "$@" "$1" "$2"
+			shift 2
+		done
+		described=$(read_node_files "$@")
+	fi
+	printf '%s\n' "$described"
+}
+
+# read_node_files <what to read> <file>...: it replaces its process, so call it in a subshell.
+# Certificates may share their files with private keys, which must not leave the host.
+read_node_files() {
+	exec awk -v mark="$N" 'function section(title, text) { printf "\n=%s %s\n%s", mark, title, text }
 		function read_manifest(file,   name, has_image) {
 			name = file
 			sub(/.*\//, "", name)
@@ -59,18 +72,20 @@ describe_node_files() {
 		function print_kubelet_certificate(file,   inside) {
 			section("kubelet-certificate", "")
 			while ((getline <file) > 0) {
-				if (/^-----BEGIN CERTIFICATE-----/) inside = 1
+				if (/^-----BEGIN /) inside = /^-----BEGIN CERTIFICATE-----/
 				if (inside) print
 				if (inside && /^-----END /) break
 			}
 		}
-		function print_certificate(kind, file,   name, lines) {
+		function print_certificate(kind, file,   name, lines, is_key) {
 			name = file
 			sub(/.*\/etc\/kubernetes\/(pki\/)?/, "", name)
 			sub(/\.crt$/, "", name)
 			while ((getline <file) > 0) {
 				if (!lines++) section(kind " " name, "")
-				if (kind == "certificate") print; else if ($1 == "client-certificate-data:") print $2
+				if (/^-----BEGIN /) is_key = /PRIVATE KEY/
+				if (kind == "certificate" && !is_key) print
+				if (kind == "kubeconfig" && $1 == "client-certificate-data:") print $2
 			}
 		}
 		BEGIN {

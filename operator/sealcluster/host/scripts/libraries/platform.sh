@@ -11,15 +11,23 @@ describe_platform() {
 	read -r uptime _ </proc/uptime
 	stamp=$stamp/$online/$((${uptime%.*} / 600))
 	[ "$stamp" != "$1" ] || return 0
-	section platform
-	printf '%s\n' "$stamp"
+	# A host that is short of memory may fail to start a command. Without a stamp, the next observation asks again.
 	section arch
-	uname -m
+	uname -m || stamp=''
 	section cpus
-	nproc 2>/dev/null || grep -c '^processor' "$R/proc/cpuinfo"
+	nproc 2>/dev/null || grep -c '^processor' "$R/proc/cpuinfo" || stamp=''
 	if [ -d "$R/run/systemd/system" ]; then
 		section systemd
-		systemctl --version 2>/dev/null
+		systemctl --version 2>/dev/null || stamp=''
 	fi
-	if [ ! -e "$R/proc/net/ip_vs" ] && modprobe -n -q ip_vs 2>/dev/null; then section ipvs; fi
+	if [ ! -e "$R/proc/net/ip_vs" ]; then
+		modprobe -n -q ip_vs 2>/dev/null
+		case $? in
+		0) section ipvs ;;
+		1 | 127) ;; # the host lacks the module, or modprobe
+		*) stamp='' ;;
+		esac
+	fi
+	section platform
+	printf '%s\n' "$stamp"
 }

@@ -78,6 +78,7 @@ cni_programs() {
 
 # Sets `settings` to containerd's, and `configuration` to the path of its CNI configuration, the first by name.
 find_cni_configuration() {
+	[ -z "${configuration-}" ] || return 0 # the test pod has asked already
 	set --
 	for settings_file in "$R"/etc/containerd/*.toml "$R"/etc/containerd/*/*.toml "$R"/etc/containerd/*/*/*.toml; do
 		[ ! -f "$settings_file" ] || set -- "$@" "$settings_file"

@@ -1,5 +1,5 @@
 # Runs a script of an image. What it changes in managed files is not drift.
-# Uses: blame ports fingerprint kubelet images leave foreign image_scripts
+# Uses: digests blame ports fingerprint kubelet images leave foreign image_scripts
 # Inputs: cwd joined foreign node hardened ports in/command in/env
 
 # Another containerd does not manage the network of the pods that the old one started: they start anew.
@@ -89,7 +89,7 @@ reserve_ports
 # What an image's script changes is not drift: record the digests again, also after a failure. Files that the script removed are forgotten.
 if [ -s "$S/managed" ]; then
 	take_lock || fail "updating the list of managed files: the host's lock is held by another process" 75
-	cut -c 68- "$S/managed" | (cd "${R:-/}" && exec xargs -d '\n' -r sha256sum 2>/dev/null) | sed 's#^.\{66\}#&/#' >in/managed &&
+	cut -c 68- "$S/managed" | (cd "${R:-/}" && print_listed_digests 2>/dev/null) | sed 's#^.\{66\}#&/#' >in/managed &&
 		store_managed || {
 		rm -f "$S/managed.tmp"
 		fail "updating the list of managed files: the disk may be full: $(disk_usage "$S")"

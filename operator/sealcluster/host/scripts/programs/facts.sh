@@ -7,7 +7,7 @@
 # Inputs: IMAGE_ROOT IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
 # Uses: next_boot forbidden_modules
 # Inputs: WANT_NEXT_BOOT
-# Uses: platform
+# Uses: platform digests
 # Inputs: KNOWN_PLATFORM
 cd "${R:-/}" || exit 1
 # Each call of crictl would start a thread for each processor.
@@ -153,21 +153,21 @@ managed=''
 [ ! -r "$S/managed" ] || managed=$(exec cat "$S/managed")
 printf '%s\n' "$managed"
 section digests
-# shellcheck disable=SC2086 # the lists are lines
-(
-	IFS=$newline paths=$FILES
-	set -- etc/kubernetes/pki/api-server/*.yaml $IMAGE_TEXTS
-	[ ! -d "$S/manifests" ] ||
-		set -- "$@" etc/kubernetes/manifests/*.yaml var/lib/sealcluster/manifests/*.yaml var/lib/sealcluster/manifests/healthy/*.yaml
-	set -f
-	# A long list would take the shell long, and may not fit into one command line.
-	if [ "${#managed}" -gt 30000 ]; then
-		printf '%s\n' "$managed" | cut -c 68- | tr '\n' '\000' | xargs -0 sha256sum --
-		managed=''
-	fi
-	for line in $managed; do paths=$paths$newline${line#*/}; done
-	exec sha256sum -- $paths "$@"
-) 2>/dev/null
+separators=$IFS IFS=$newline
+# shellcheck disable=SC2086 # the patterns are lines
+set -- etc/kubernetes/pki/api-server/*.yaml $IMAGE_TEXTS
+[ ! -d "$S/manifests" ] ||
+	set -- "$@" etc/kubernetes/manifests/*.yaml var/lib/sealcluster/manifests/*.yaml var/lib/sealcluster/manifests/healthy/*.yaml
+set -f
+if [ "${#managed}" -gt 30000 ]; then
+	printf '%s\n' "$managed" | cut -c 68- | print_listed_digests 2>/dev/null
+else
+	for line in $managed; do set -- "$@" "${line#*/}"; done
+fi
+# shellcheck disable=SC2086 # the paths are lines
+print_digests $FILES "$@" 2>/dev/null
+set +f
+IFS=$separators
 describe_node_files "$WANT_CERTS" 2>/dev/null
 
 # `systemctl show` would also tell which units exist, but systemd then sends all their properties, which takes three times as long.
