@@ -51,9 +51,10 @@ shell_run_last() {
 }
 
 # Sets `shell_traffic` to the bytes that the server has read, which our keepalives raise. It is empty once the server has ended.
+# The count of the whole process would also rise whenever one of its shells ends.
 shell_read_traffic() {
 	shell_traffic=''
-	read -r _ shell_traffic <"/proc/$shell_server/io"
+	read -r _ shell_traffic <"/proc/$shell_server/task/$shell_server/io"
 } 2>/dev/null
 
 # Ends this shell and its request once the connection is silent. sshd itself may take hours to notice a link that is cut.
@@ -68,7 +69,9 @@ shell_watch() {
 		wait "$!" && kill -0 $$ || return
 		shell_read_traffic
 		[ "$shell_traffic" != "$shell_first" ] || return
-		[ "$shell_traffic" != "$shell_before" ] || kill 0
+		shell_moved=$((${shell_traffic:-0} - ${shell_before:-0}))
+		# An older sshd reads a byte for each shell that ends. A single keepalive is longer than this.
+		[ "${shell_moved#-}" -gt 32 ] || kill 0
 	done
 }
 

@@ -4,6 +4,7 @@ import asyncio
 import hashlib
 import os
 import signal
+from contextlib import AsyncExitStack
 
 import pytest
 
@@ -215,6 +216,26 @@ async def test_a_shell_ends_by_itself_when_its_link_falls_silent(sshd, pool_with
             processes = family(shell)
             await eventually(lambda: not any(map(alive, processes)), seconds=30)
         connection.link.live.abort()
+
+
+async def test_the_end_of_one_shell_does_not_prolong_the_others_behind_a_silent_link(sshd, pool_with):
+    async with line_to(sshd.port) as line, AsyncExitStack() as requests:
+        connection = pool_with(shell_patience=2, keepalive_interval=0.1, keepalive_count=1000).connection(host_of(sshd, line.port))
+        rounds = {}
+        for _ in range(6):
+            request = await requests.enter_async_context(connection.open("echo $$; read -r _", within=120, doing="waiting"))
+            rounds[int(await request.line())] = set()
+        line.delay = 3600
+
+        def have_all_ended():
+            for shell, sleepers in rounds.items():
+                sleepers.update(sleeper for watcher in children(shell) for sleeper in children(watcher))
+            return not any(map(alive, rounds))
+
+        await eventually(have_all_ended, seconds=60)
+        connection.link.live.abort()
+    # One round may have begun before the cut, and another may see what was under way.
+    assert max(map(len, rounds.values())) <= 3
 
 
 async def test_keepalives_keep_a_shell_whose_script_is_silent(sshd, pool_with):
