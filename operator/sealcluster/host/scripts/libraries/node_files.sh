@@ -1,8 +1,9 @@
-# Describes the files that kubeadm has written, all with one process.
+# Describes /etc/hosts and the files that kubeadm has written, all with one process.
 # awk reads them with getline, because it would end at an input file that has just been removed.
 
-# describe_node_files <1: with the certificates of the control plane>: prints the images of the static pods, which of them have their own
-# settings for leader election, etcd's quota and address, and the kubelet's API server, certificate and the settings that decide its capacity.
+# describe_node_files <1: with the certificates of the control plane>: prints our block of /etc/hosts, the images of the static pods, which
+# of them have their own settings for leader election, etcd's quota and address, and the kubelet's API server, certificate and the settings that
+# decide its capacity.
 describe_node_files() {
 	with_certificates=$1
 	etcd_manifest=$R/etc/kubernetes/manifests/etcd.yaml
@@ -12,6 +13,7 @@ describe_node_files() {
 	[ -e "$kubelet_config" ] || kubelet_config=$R/var/lib/kubelet/config.yaml
 	# The arguments of awk are pairs of what to read and a file.
 	set --
+	[ ! -f "$R/etc/hosts" ] || set -- hosts "$R/etc/hosts"
 	for file in "$R"/etc/kubernetes/manifests/*.yaml; do
 		[ ! -f "$file" ] || set -- "$@" manifest "$file"
 	done
@@ -43,7 +45,38 @@ describe_node_files() {
 # read_node_files <what to read> <file>...: it replaces its process, so call it in a subshell.
 # Certificates may share their files with private keys, which must not leave the host.
 read_node_files() {
+	export saved="$S/hosts/restore.sh"
 	exec awk -v mark="$N" 'function section(title, text) { printf "\n=%s %s\n%s", mark, title, text }
+		function plain(name) { name = tolower(name); sub(/\.?\r?$/, "", name); return name }
+		# The file may have any size. A block without an end marker is invalid, and its size is limited too.
+		function print_hosts(file,   inside, size) {
+			section("hosts", "")
+			while ((getline <file) > 0) {
+				if ($0 == "# BEGIN sealcluster" && !size) inside = 1
+				if (!inside) continue
+				if ((size += length($0) + 1) > 1048576) return
+				print
+				if ($0 == "# END sealcluster") inside = 0; else if (NF == 2) ours[plain($2)] = $1
+			}
+			close(file)
+			if (overrides_our_names(file) && disables_such_lines(ENVIRON["saved"])) section("hosts-overridden", "")
+		}
+		function overrides_our_names(file,   inside, field) {
+			while ((getline <file) > 0) {
+				if ($0 == "# BEGIN sealcluster") inside = 1
+				if ($0 == "# END sealcluster") inside = 0
+				if (inside) continue
+				sub(/#.*/, "")
+				for (field = 2; field <= NF; field++) if (plain($field) in ours && ours[plain($field)] != $1) return 1
+			}
+			return 0
+		}
+		# Releases that tolerated such lines have saved a script that does not know the mark for them, or none. Their clusters work as
+		# they are, and are left alone.
+		function disables_such_lines(script,   line) {
+			while ((getline line <script) > 0) if (line ~ /#sealcluster-disabled#/) return 1
+			return 0
+		}
 		function read_manifest(file,   name, has_image) {
 			name = file
 			sub(/.*\//, "", name)
@@ -92,7 +125,8 @@ read_node_files() {
 			for (i = 1; i < ARGC; i += 2) {
 				kind = ARGV[i]
 				file = ARGV[i + 1]
-				if (kind == "manifest") read_manifest(file)
+				if (kind == "hosts") print_hosts(file)
+				else if (kind == "manifest") read_manifest(file)
 				else if (kind == "etcd-peer") print_peer(file)
 				else if (kind == "kubelet-server") print_server(file)
 				else if (kind == "kubelet-capacity") print_capacity(file)

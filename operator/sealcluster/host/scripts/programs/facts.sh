@@ -54,28 +54,6 @@ section resolv
 for f in "$R/etc/resolv.conf" "$R/run/systemd/resolve/resolv.conf"; do
 	[ ! -f "$f" ] || print_lines "$f"
 done 2>/dev/null
-# Only our block of /etc/hosts: the file may have any size. A block without an end marker is invalid, and its size is limited too.
-section hosts
-# The second pass looks for a line that gives one of our names another address. Releases that tolerated such lines have saved a script that
-# does not know the mark for them, or none: their clusters work as they are, and are left alone.
-saved=$S/hosts/restore.sh awk -v mark="$N" 'function plain(name) { name = tolower(name); sub(/\.?\r?$/, "", name); return name }
-	NR == FNR {
-		if ($0 == "# BEGIN sealcluster" && !size) inside = 1
-		if (!inside) next
-		if ((size += length($0) + 1) > 1048576) exit
-		print
-		if ($0 == "# END sealcluster") inside = 0; else if (NF == 2) ours[plain($2)] = $1
-		next
-	}
-	$0 == "# BEGIN sealcluster" { block = 1 }
-	$0 == "# END sealcluster" { block = 0 }
-	!block {
-		sub(/#.*/, "")
-		for (i = 2; i <= NF; i++) if (plain($i) in ours && ours[plain($i)] != $1) { clash = 1; exit }
-	}
-	END {
-		while (clash && (getline line <ENVIRON["saved"]) > 0) if (line ~ /#sealcluster-disabled#/) { printf "\n=%s hosts-overridden\n", mark; break }
-	}' "$R/etc/hosts" "$R/etc/hosts" 2>/dev/null
 section manifests
 for f in "$R"/etc/kubernetes/manifests/*; do
 	[ -f "$f" ] && printf '%s\n' "${f##*/}"
