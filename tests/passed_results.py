@@ -90,10 +90,16 @@ def pytest_addoption(parser):
     )
 
 
+def pytest_configure(config):
+    # This needs git, which the collection of tests must not use.
+    if config.getoption("--results"):
+        config.stash[RESULTS] = Results(config.rootpath)
+
+
 def pytest_collection_modifyitems(config, items):
-    if not config.getoption("--results"):
+    if RESULTS not in config.stash:
         return
-    results = config.stash[RESULTS] = Results(config.rootpath)
+    results = config.stash[RESULTS]
     for item in items:
         item.stash[KEY] = results.key(_name(item).partition("::")[0])
     if config.getoption("--results") == RESUME:

@@ -88,3 +88,10 @@ def test_make_passes_a_mode_for_one_group(words, mode):
     command = ["make", "--dry-run", "e2e", "GROUP=scaling", "STAMP=", *words]
     printed = subprocess.run(command, cwd=ROOT, env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, check=True).stdout
     assert set(re.findall(r"--results (\S*) tests/e2e/scaling", printed)) == {mode}
+
+
+@pytest.mark.binaries
+def test_results_work_beside_the_other_plugins_of_the_real_tree():
+    command = [sys.executable, "-m", "pytest", "--collect-only", "--results", "keep", "tests/e2e/renewal"]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout
