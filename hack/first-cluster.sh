@@ -77,7 +77,8 @@ show_runc() {
   [ "$runc" = /usr/bin/runc ] || fail "that is not the runc of the built-in image"
 }
 
-is_admitted() { kubectl exec client -- busybox wget -q -T 3 -O /dev/null "$1"; }
+# Some builds of busybox crash at the option -T of their wget.
+is_admitted() { kubectl exec client -- busybox timeout 3 busybox wget -q -O /dev/null "$1"; }
 
 # The second command tells a blocked request from a client that does not work.
 is_blocked() { ! is_admitted "$1" && kubectl exec client -- busybox true; }
