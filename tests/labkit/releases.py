@@ -16,8 +16,8 @@ from labkit.manifests import ROOT
 from sealab.archives import extract
 from sealab.command import output_tail, run
 
-STAND_IN = "d2ce2c085b4e235390e3dec2a3b4bb0d8854cf73"
-"""Commit that is taken for a release as long as no release has a tag. Its CustomResourceDefinition lacks fields."""
+STAND_IN = "2e895b59"
+"""Commit of 0.3.0, which is taken for the last release as long as no release has a tag. Its CustomResourceDefinition lacks fields."""
 
 
 @contextmanager

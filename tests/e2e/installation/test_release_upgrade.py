@@ -12,6 +12,8 @@ from labkit.management import Management, reach_registry
 from labkit.manifests import ROOT
 from labkit.product import journal, wait_for
 from labkit.releases import earlier, make
+from sealab.machines import MachineSpec
+from sealab.machines.systems import DEBIAN
 from sealab.paths import APT, locked
 from sealab.versions import KUBERNETES
 
@@ -32,7 +34,7 @@ def containers(machine):
 def test_an_upgrade_and_a_rollback_leave_clusters_alone(site, tmp_path):
     before = tmp_path / "before"
     print(f"the earlier release: {earlier(before)}")  # noqa: T201 - pytest shows it when the test fails
-    here = site(2)
+    here = site(1, MachineSpec("m2", system=DEBIAN))  # 0.3.0 cannot set up a host with GNU awk
     m1, m2 = here.lab.machines.values()
     registry = here.registry.address
     with locked(APT):  # the earlier release runs apt without asking whether another lab does
