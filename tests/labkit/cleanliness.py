@@ -157,6 +157,8 @@ INTENDED = (
     Intended("files /run/ufw.lock: *", "lock file that every call of ufw leaves until the next boot"),
     Intended("units unit *-wait-online.service: nothing became masked *", "systemd has looked at it for network-online.target"),
     Intended("processes systemd-hostnam: gone", "NetworkManager starts it at boot, and it ends when it is idle"),
+    Intended("processes nm-dispatcher: *", "NetworkManager starts it when an interface changes, and it ends when it is idle"),
+    Intended("units unit NetworkManager-dispatcher.service: *", "the unit of that process"),
     Intended("mounts /run/user/* tmpfs: *", "logind keeps it for ten seconds after a user's last login"),
     Intended("files /var/log/sudo.log: nothing became *", "sudo's log begins with the first command"),
     Intended("files /var/log/user.log: nothing became *", "rsyslog makes each file for its first message"),
