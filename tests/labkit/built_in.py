@@ -20,11 +20,11 @@ def mirror_of(*versions: str, arm64: bool = False, add_ons: Sequence[str] = ()) 
 
 
 @contextmanager
-def mirror_with(refs: Sequence[str], *, arm64: bool = False) -> Iterator[Mirror]:
-    """Serves the sources of these built-in images on loopback."""
+def mirror_with(refs: Sequence[str], *, arm64: bool = False, more: Sequence[Path] = ()) -> Iterator[Mirror]:
+    """Serves the sources of these built-in images on loopback, and the folders in `more`."""
     folders = [folder for ref in refs for folder in prepare(ref, arm64=arm64)]
     with tempfile.TemporaryDirectory() as scratch:
-        mirror = start(folders, "127.0.0.1", 0, Path(scratch) / "mirror.log")
+        mirror = start([*folders, *more], "127.0.0.1", 0, Path(scratch) / "mirror.log")
         try:
             yield mirror
         finally:

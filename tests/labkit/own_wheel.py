@@ -27,7 +27,7 @@ def install(folder: Path, source: Path = ROOT) -> Path:
         "--no-index",
         "--no-compile",
     ]
-    run(*pip, str(wheel), *map(str, wheels.pinned("amd64")), timeout=900)
+    run(*pip, str(wheel), *map(str, wheels.pinned("amd64", source / wheels.LOCK.relative_to(ROOT))), timeout=900)
     return folder / "venv/bin/sealcluster"
 
 

@@ -5,6 +5,7 @@ import os
 import subprocess
 import sys
 import tarfile
+import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -13,17 +14,32 @@ import pytest
 
 from labkit.built_in import mirror_with
 from labkit.manifests import ROOT
+from sealab import wheels
 from sealab.archives import extract
 from sealab.command import output_tail, run
+from sealab.debian_python import ARCHITECTURES
+from sealab.oci.images import link_or_copy
+from sealab.paths import CACHE
 
 STAND_IN = "2e895b59"
 """Commit of 0.3.0, which is taken for the last release as long as no release has a tag. Its CustomResourceDefinition lacks fields."""
 
 
 @contextmanager
-def mirrored_sources() -> Iterator[None]:
-    """Makes this process and its children take the Python image and the wheels from the lab's mirror."""
-    with mirror_with(["sealcluster"]) as mirror, pytest.MonkeyPatch.context() as patch:
+def wheels_of(source: Path) -> Iterator[Path]:
+    """Yields a folder for the lab's mirror, with the wheels that this release has locked. The mirror itself has only today's."""
+    lock = source / wheels.LOCK.relative_to(ROOT)
+    with tempfile.TemporaryDirectory(dir=CACHE) as folder:
+        found = {wheels.address(wheel): wheel for architecture in ARCHITECTURES for wheel in wheels.pinned(architecture, lock)}
+        for address, wheel in found.items():
+            link_or_copy(wheel, Path(folder, "files", address))
+        yield Path(folder)
+
+
+@contextmanager
+def mirrored_sources(source: Path = ROOT) -> Iterator[None]:
+    """Makes this process and its children take the Python image and the wheels of a release from the lab's mirror."""
+    with wheels_of(source) as locked, mirror_with(["sealcluster"], more=[locked]) as mirror, pytest.MonkeyPatch.context() as patch:
         patch.setenv("SEALCLUSTER_MIRROR", mirror.url)
         yield
 
@@ -32,7 +48,7 @@ def make(source: Path, output: Path, *options: str) -> str:
     """Makes a release from a folder with the repository's files. Returns what is printed after the checksums."""
     paths = os.pathsep.join(str(source / folder) for folder in ("hack/lab", "hack/image", "operator"))
     command = [sys.executable, "-m", "sealimage", "release", "--output", str(output), *options]
-    with mirrored_sources():
+    with mirrored_sources(source):
         done = subprocess.run(command, env={**os.environ, "PYTHONPATH": paths}, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     sums = (output / "SHA256SUMS").read_text()

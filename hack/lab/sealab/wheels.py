@@ -23,18 +23,18 @@ def address(wheel: Path) -> str:
     return f"files.pythonhosted.org/packages/{digest[:2]}/{digest[2:4]}/{digest[4:]}/{wheel.name}"
 
 
-def requirements() -> str:
+def requirements(lock: Path = LOCK) -> str:
     """Returns the names, versions and digests of the lock as requirements for pip."""
     digests: dict[str, list[str]] = {}
-    for _, digest, place in (line.split() for line in LOCK.read_text().splitlines() if not line.startswith("#")):
+    for _, digest, place in (line.split() for line in lock.read_text().splitlines() if not line.startswith("#")):
         name, version = place.rpartition("/")[2].split("-")[:2]
         digests.setdefault(f"{name.lower()}=={version}", []).append(f" --hash=sha256:{digest}")
     return "".join(f"{pin}{''.join(hashes)}\n" for pin, hashes in sorted(digests.items()))
 
 
-def pinned(architecture: str) -> list[Path]:
+def pinned(architecture: str, lock: Path = LOCK) -> list[Path]:
     """Returns the wheels of the lock, and downloads them if the cache lacks them."""
-    text = requirements()
+    text = requirements(lock)
     folder = CACHE / "wheels" / f"{architecture}-{hashlib.sha256(text.encode()).hexdigest()[:16]}"
     with locked(folder.parent / f"{folder.name}.lock"):
         if not folder.exists():

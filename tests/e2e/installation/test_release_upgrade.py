@@ -14,7 +14,6 @@ from labkit.product import journal, wait_for
 from labkit.releases import earlier, make
 from sealab.machines import MachineSpec
 from sealab.machines.systems import DEBIAN
-from sealab.paths import APT, locked
 from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(5400)]
@@ -37,8 +36,7 @@ def test_an_upgrade_and_a_rollback_leave_clusters_alone(site, tmp_path):
     here = site(1, MachineSpec("m2", system=DEBIAN))  # 0.3.0 cannot set up a host with GNU awk
     m1, m2 = here.lab.machines.values()
     registry = here.registry.address
-    with locked(APT):  # the earlier release runs apt without asking whether another lab does
-        make(before, tmp_path / "release-before", "--registry", f"http://{registry}/before")
+    make(before, tmp_path / "release-before", "--registry", f"http://{registry}/before")
     make(ROOT, tmp_path / "release", "--registry", f"http://{registry}")
 
     here.apply(here.document(["m1"], name="mgmt", images=(f"kubernetes:{KUBERNETES}", "lab-cni:v1")))

@@ -10,9 +10,11 @@ import pytest
 import yaml
 
 from labkit.built_in import mirror_of
+from labkit.machines import numbered
 from labkit.product import journal
 from labkit.registry_logins import PUSH_PORT, basic, can_write, logins_on, pulling, search
 from labkit.releases import unpack
+from sealab.machines.systems import DEBIAN
 from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1500)]
@@ -25,7 +27,7 @@ OWN_RESTART = re.compile(r"containerd\.sock|code = Unavailable|not initialized y
 
 @pytest.fixture(scope="module")
 def made(module_site):
-    here = module_site(2, images=["lab-cni:v1"])
+    here = module_site(*numbered(2, system=DEBIAN), images=["lab-cni:v1"])  # 0.2.0 cannot set up a host with GNU awk
     unpack(RELEASE, here.folder / "release")
     document = here.document(["m1"], ["m2"], images=["lab-cni:v1"], registries=[{"name": "registry.k8s.io"}])
     document["spec"]["images"].insert(0, {"name": "kubernetes", "ref": f"kubernetes:{KUBERNETES}"})

@@ -8,7 +8,7 @@ from labkit import own_wheel, releases
 from labkit.manifests import ROOT
 from labkit.self_managed import OWN, SelfManaged
 from sealab.machines import MachineSpec
-from sealab.machines.systems import SUDO_USER
+from sealab.machines.systems import DEBIAN, SUDO_USER
 from sealab.mirror import FLANNEL, serve
 from sealab.versions import KUBERNETES
 from sealcluster.api.built_in import own_version
@@ -25,18 +25,20 @@ def other_containers(own):
 @pytest.mark.parametrize("release", ["576c959d", "cc3347f3", "99cd3660", "2e895b59"])
 def test_only_the_operator_is_replaced(site, tmp_path, release):
     releases.unpack(release, tmp_path / "source")
-    here = site(MachineSpec("m1", disk_gib=12), images=[])
+    # No earlier release can set up a host with GNU awk.
+    here = site(MachineSpec("m1", disk_gib=12, system=DEBIAN, user=SUDO_USER), images=[])
     machine = here.lab.machines["m1"]
     old = SelfManaged(here, own_wheel.install(tmp_path / "old", tmp_path / "source"), {"default-m1": machine})
     new = replace(old, program=own_wheel.install(tmp_path / "new"))
-    mirror = serve(here.lab.name, here.lab.bridge_address, [f"kubernetes:{KUBERNETES}", FLANNEL, "sealcluster"])
-    lab = ["--user", SUDO_USER, "--config-file", str(ROOT / "hack/lab/kubeadm.yaml"), "--mirror", mirror.url, "--key", str(here.key)]
-    try:
-        old.command("run", f"kubernetes:{KUBERNETES}", "--masters", machine.address, "--self-managed", *lab)
-        containers, operators = other_containers(old), old.pods()
-        done = new.command("run", "--self-managed")
-    finally:
-        mirror.stop()
+    with releases.wheels_of(tmp_path / "source") as wheels:
+        mirror = serve(here.lab.name, here.lab.bridge_address, [f"kubernetes:{KUBERNETES}", FLANNEL, "sealcluster"], more=[wheels])
+        lab = ["--user", SUDO_USER, "--config-file", str(ROOT / "hack/lab/kubeadm.yaml"), "--mirror", mirror.url, "--key", str(here.key)]
+        try:
+            old.command("run", f"kubernetes:{KUBERNETES}", "--masters", machine.address, "--self-managed", *lab)
+            containers, operators = other_containers(old), old.pods()
+            done = new.command("run", "--self-managed")
+        finally:
+            mirror.stop()
     assert "default is ready and manages itself" in done.stderr
     deployment = new.cluster.get("deployment", "sealcluster", "-n", OWN[1])
     assert deployment["metadata"]["labels"]["app.kubernetes.io/version"] == own_version()

@@ -35,12 +35,17 @@ class Mirror:
         self.process.wait()
 
 
-def serve(lab: str, host: str, refs: Iterable[str], port: int = PORT, *, arm64: bool = False, upgrades: bool = True) -> Mirror:
-    """Starts a mirror for these built-in images at `host`, the bridge's address or another address of this computer."""
+def serve(
+    lab: str, host: str, refs: Iterable[str], port: int = PORT, *, arm64: bool = False, upgrades: bool = True, more: Sequence[Path] = ()
+) -> Mirror:
+    """Starts a mirror for these built-in images at `host`, the bridge's address or another address of this computer.
+
+    It also serves the folders in `more`.
+    """
     # The first folder with stable.txt names the newest release.
     newest_first = sorted(refs, key=lambda ref: [int(number) for number in re.findall(r"[0-9]+", ref)], reverse=True)
     folders = [folder for ref in newest_first for folder in prepare(ref, arm64=arm64, upgrades=upgrades)]
-    return start(folders, host, port, paths.DATA / lab / f"mirror-{port}.log", lab)
+    return start([*folders, *more], host, port, paths.DATA / lab / f"mirror-{port}.log", lab)
 
 
 def start(folders: Sequence[Path], host: str, port: int, log: Path, lab: str | None = None) -> Mirror:
