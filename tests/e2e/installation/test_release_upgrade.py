@@ -4,6 +4,7 @@ import json
 import shlex
 
 import pytest
+import yaml
 
 from labkit.chart import helm
 from labkit.cluster import Cluster
@@ -59,7 +60,8 @@ def test_an_upgrade_and_a_rollback_leave_clusters_alone(site, tmp_path):
     def change(**spec):
         management.cluster.kubectl("patch", "sealcluster", "shop", "--type=merge", "-p", json.dumps({"spec": spec}))
 
-    run_helm("install", f"{registry}/before", "--plain-http", f"--set=operator.insecureRegistries={{{registry}}}")
+    version = yaml.safe_load((before / "charts/sealcluster/Chart.yaml").read_text())["version"]
+    run_helm("install", f"{registry}/before", f"--version={version}", "--plain-http", f"--set=operator.insecureRegistries={{{registry}}}")
     login = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "lab-ssh"}, "stringData": {"ssh-privatekey": here.key.read_text()}}
     shop = here.document(["m2"], name="shop", images=(f"kubernetes:{KUBERNETES}", "lab-cni:v1"))
     for document in (login, shop):
