@@ -86,12 +86,7 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str, known: Platform 
 
 def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, started: float, known: Platform | None = None) -> HostFacts:
     """Parse the script's output. Raises ValueError if it is incomplete, or if a shutdown has made it unreliable."""
-    blocks = sections(output, nonce)
-    if not blocks or blocks[-1][0] != "end":
-        raise ValueError("the output is incomplete")
-    raw = (known or Platform()).complete(dict(reversed(blocks)))
-    if "stopping" in raw:
-        raise ValueError("the host is shutting down")
+    raw = _whole_sections(output, nonce, known)
     texts = {title: text(content) for title, content in raw.items()}
 
     def lines(title: str) -> list[str]:
@@ -208,6 +203,17 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         snapshots=host_records.snapshots(lines("snapshots")),
     )
     return with_test_results(facts, lines, query)
+
+
+def _whole_sections(output: bytes, nonce: str, known: Platform | None) -> dict[str, bytes]:
+    """Return the sections of the output, and those that it has left out because they are `known`."""
+    blocks = sections(output, nonce)
+    if not blocks or blocks[-1][0] != "end":
+        raise ValueError("the output is incomplete")
+    raw = dict(reversed(blocks))
+    if "stopping" in raw:
+        raise ValueError("the host is shutting down")
+    return raw if known is None else known.complete(raw)
 
 
 def _forbidden_modules(modules: frozenset[str], lines: Callable[[str], list[str]]) -> dict[str, tuple[str, ...]]:
