@@ -11,7 +11,8 @@ print_digests() {
 	for digested; do sha256sum -- "$digested"; done
 }
 
-# print_listed_digests: the same for the lines of its input. A long list would take the shell long, and may not fit into one command line.
+# print_listed_digests: for the files in the lines of its input. A long list would take the shell long, and may not fit into one command line.
+# It leaves out missing files too, but does not try again after a read error.
 # shellcheck disable=SC2016 # the inner shell expands them
 print_listed_digests() {
 	xargs -d '\n' -r sh -c 'exec find -L "$@" -maxdepth 0 -type f -exec sha256sum -- {} +' sh
