@@ -5,6 +5,17 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any
 
+OF_A_RUNNING_CLUSTER = (
+    "Available",
+    "ControlPlaneHealthy",
+    "EtcdHealthy",
+    "WorkersReady",
+    "EndpointReachable",
+    "GuestsApplied",
+    "NetworkHealthy",
+)
+"""Conditions for which a script may wait before it uses the cluster."""
+
 
 class StatusHistory:
     """Checks every version of one SealCluster. Pass them in order."""
@@ -35,6 +46,7 @@ class StatusHistory:
             broken.append("Reconciling and Stalled are both True")
         if "Ready" in true:
             broken += [f"Ready and {other} are both True" for other in ("Reconciling", "Stalled", "Deleting") if other in true]
+        broken += _unfounded(body)
         for kind, condition in conditions.items():
             broken += self._check_times(kind, condition, now)
             if condition.get("observedGeneration", 0) > observed:
@@ -66,6 +78,16 @@ class StatusHistory:
         """
         age = (datetime.fromisoformat(now) - datetime.fromisoformat(since)).total_seconds()
         return age <= 1 and self._newest <= since
+
+
+def _unfounded(body: dict[str, Any]) -> list[str]:
+    """Return the conditions that are True only because there is nothing to judge yet."""
+    broken = []
+    if condition(body, "ControlPlaneInitialized")[0] == "False":
+        broken += [f"{kind} is True without a control plane" for kind in OF_A_RUNNING_CLUSTER if condition(body, kind)[0] == "True"]
+    if condition(body, "ImageAvailable")[0] == "Unknown" and condition(body, "GuestsApplied")[0] == "True":
+        broken.append("GuestsApplied is True although the images are not known")
+    return broken
 
 
 def condition(body: dict[str, Any], kind: str) -> tuple[str, str]:

@@ -422,10 +422,7 @@ def _details(
     for name, phase in phases.items():
         if type(phase).conditions is not Phase.conditions:  # most phases have none
             details.update(_conditions(view, phase, plans.get(name, PhasePlan())))
-    if view.initialized and not view.images:  # without the images nobody knows what should be on the hosts
-        for kind in (C.REGISTRY_AVAILABLE, C.ENDPOINT_REACHABLE):
-            if kind in details and details[kind].status is ConditionStatus.FALSE:
-                details[kind] = ConditionValue.unknown(message="cannot be judged before the cluster images are available")
+    details.update(_too_early_to_judge(view, details))
     by_condition: dict[C, list[Problem]] = {}
     for problem in problems:
         entry = CATALOGUE[problem.reason]
@@ -440,6 +437,25 @@ def _details(
         bad = ConditionValue.true if kind is C.DRIFTED else ConditionValue.false  # the only condition that is good when False
         details[kind] = bad(first.reason, f"{first.message}; {first.remedy}{more}")
     return details
+
+
+def _too_early_to_judge(view: ClusterView, details: Mapping[C, ConditionValue]) -> dict[C, ConditionValue]:
+    """Return corrections of what the phases report without a control plane or without the images.
+
+    A phase that can plan nothing yet looks like one that has finished.
+    """
+
+    def having(status: ConditionStatus, *kinds: C) -> list[C]:
+        return [kind for kind in kinds if kind in details and details[kind].status is status]
+
+    if not view.initialized:
+        premature = having(ConditionStatus.TRUE, C.ENDPOINT_REACHABLE, C.GUESTS_APPLIED)
+        return dict.fromkeys(premature, details[C.CONTROL_PLANE_INITIALIZED])
+    if view.images or view.adopted:
+        return {}
+    # Without the images nobody knows what should be on the hosts.
+    unfounded = [*having(ConditionStatus.FALSE, C.REGISTRY_AVAILABLE, C.ENDPOINT_REACHABLE), C.GUESTS_APPLIED]
+    return dict.fromkeys(unfounded, ConditionValue.unknown(message="cannot be judged before the cluster images are available"))
 
 
 def _counted(number: int, what: str) -> str:

@@ -3,6 +3,8 @@
 from dataclasses import replace
 from datetime import UTC, datetime
 
+import pytest
+
 from sealcluster.api import SealClusterStatus
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.reasons.catalog import CATALOGUE
@@ -10,7 +12,10 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.status.builder import make_status
 from sealcluster.status.conditions import summarize
 from sealcluster.status.report import make_report
+from unit.core.situations import image
 from unit.core.views import BY_NAME, running_view, spec, view
+
+IMAGES = {"amd64": (image(),)}
 
 
 def report(*problems):
@@ -25,6 +30,22 @@ def test_a_condition_shows_the_first_problem_with_its_remedy_and_counts_the_othe
     )
     shown = result.assessment.details[ConditionType.PREFLIGHT_PASSED]
     assert (shown.reason, shown.message) == (Reason.CLOCK_SKEW, "w1: clock is 60 s ahead; run chrony (and 1 more)")
+
+
+@pytest.mark.parametrize(
+    ("cluster", "endpoint", "applications"),
+    [
+        (view(spec(1, 0), images=IMAGES), "False", "False"),
+        (view(spec(1, 0)), "False", "False"),
+        (running_view(1), "True", "Unknown"),
+        (running_view(1, images=IMAGES), "True", "True"),
+    ],
+    ids=["new", "new without images", "running without images", "running"],
+)
+def test_a_phase_that_has_no_plan_is_finished_only_with_a_control_plane_and_images(cluster, endpoint, applications):
+    conditions = make_report(cluster, BY_NAME, {}, {}, {}).conditions
+    assert conditions[ConditionType.ENDPOINT_REACHABLE].status.value == endpoint
+    assert conditions[ConditionType.GUESTS_APPLIED].status.value == applications
 
 
 def test_terminal_problems_come_before_transient_ones():
