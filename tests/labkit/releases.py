@@ -17,8 +17,6 @@ from labkit.manifests import ROOT
 from sealab import wheels
 from sealab.archives import extract
 from sealab.command import output_tail, run
-from sealab.debian_python import ARCHITECTURES
-from sealab.oci.images import link_or_copy
 from sealab.paths import CACHE
 
 STAND_IN = "2e895b59"
@@ -30,9 +28,7 @@ def wheels_of(source: Path) -> Iterator[Path]:
     """Yields a folder for the lab's mirror, with the wheels that this release has locked. The mirror itself has only today's."""
     lock = source / wheels.LOCK.relative_to(ROOT)
     with tempfile.TemporaryDirectory(dir=CACHE) as folder:
-        found = {wheels.address(wheel): wheel for architecture in ARCHITECTURES for wheel in wheels.pinned(architecture, lock)}
-        for address, wheel in found.items():
-            link_or_copy(wheel, Path(folder, "files", address))
+        wheels.publish(Path(folder), lock)
         yield Path(folder)
 
 

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from sealab.debian_python import ARCHITECTURES
 from sealab.errors import LabError
+from sealab.oci.images import link_or_copy
 from sealab.paths import CACHE, SOURCE, locked
 
 LOCK = SOURCE.parents[1] / "operator/sealcluster/images/operator/wheels.lock"
@@ -44,6 +45,13 @@ def pinned(architecture: str, lock: Path = LOCK) -> list[Path]:
                 download(["--no-deps", "--require-hashes", "-r", str(wanted)], fresh, architecture)
                 fresh.rename(folder)
     return sorted(folder.glob("*.whl"))
+
+
+def publish(folder: Path, lock: Path = LOCK) -> None:
+    """Puts the wheels of the lock, for both architectures, into a folder of the mirror."""
+    found = {address(wheel): wheel for architecture in ARCHITECTURES for wheel in pinned(architecture, lock)}
+    for place, wheel in found.items():
+        link_or_copy(wheel, folder / "files" / place)
 
 
 def download(words: Sequence[str], folder: Path, architecture: str) -> None:

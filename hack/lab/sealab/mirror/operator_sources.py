@@ -12,7 +12,6 @@ from sealab import debian_python, wheels
 from sealab.containers import Packer
 from sealab.mirror.images import _publish as publish
 from sealab.oci import Entry, Image, Settings, tree
-from sealab.oci.images import link_or_copy
 
 NAME = "sealcluster"
 _PYTHON = "3.11.17"
@@ -31,9 +30,7 @@ def inputs() -> list[str]:
 def write(folder: Path) -> None:
     """Writes the Python image and the wheels, for both architectures."""
     publish(folder, "docker.io/library/python", f"{_PYTHON}-slim-bookworm", _python, ["arm64"])
-    found = {wheels.address(wheel): wheel for architecture in debian_python.ARCHITECTURES for wheel in wheels.pinned(architecture)}
-    for address, wheel in found.items():
-        link_or_copy(wheel, folder / "files" / address)
+    wheels.publish(folder)
 
 
 def _python(packer: Packer) -> Image:
