@@ -1,4 +1,7 @@
-"""All keys are rotated under load. Afterwards nothing accepts a copy of a control-plane host's secrets. The tests are stages."""
+"""All keys are rotated under load. Afterwards nothing accepts a copy of a control-plane host's secrets.
+
+The tests are stages. The first rotates only the key that encrypts Secrets.
+"""
 
 import base64
 import json
@@ -36,6 +39,7 @@ UNUSED = re.compile(r"/sa\.key\.replaced-|/kubelet-(client|server)-[\d-]+\.pem$|
 @pytest.fixture(scope="module")
 def made(module_site):
     here = module_site(5)
+    here.apply(here.document(CONTROL_PLANE, WORKERS), timeout=900)
     return SimpleNamespace(here=here, machines=here.lab.machines, cluster=Cluster(here.kubeconfig()))
 
 
@@ -94,8 +98,25 @@ def rotate_under_load(made, folder, *flags):
     return done, client
 
 
+def test_no_secret_is_unreadable_while_the_encryption_key_changes(made, tmp_path):
+    here, cluster = made.here, made.cluster
+    cluster.kubectl("create", "secret", "generic", "old", "--from-literal=word=swordfish")
+
+    def stored(name):
+        return cluster.etcdctl(here, "m1", "get", f"/registry/secrets/default/{name}")
+
+    assert b"k8s:enc:secretbox:v1:key1" in stored("old")
+    addresses = [made.machines[name].address for name in CONTROL_PLANE]
+    with ApiClient(cluster.kubeconfig, lambda: addresses, tmp_path, resource="secrets") as client:
+        here.cli("rotate-encryption-key", "--state", str(here.folder / "state"), timeout=900)
+    assert client.failures == [], f"{client.writes} writes, {client.retries} retries"
+    assert client.retries == 0
+    assert b"k8s:enc:secretbox:v1:key2" in stored("old")
+    assert b"k8s:enc:secretbox:v1:key2" in stored("traffic")
+    assert cluster.kubectl("get", "secret", "old", "-o", "jsonpath={.data.word}") == "c3dvcmRmaXNo"
+
+
 def test_a_cluster_runs_pods_that_ask_the_api(made):
-    made.here.apply(made.here.document(CONTROL_PLANE, WORKERS), timeout=900)
     metadata = {"name": "ci", "annotations": {"kubernetes.io/service-account.name": "default"}}
     secret = {"apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/service-account-token", "metadata": metadata}
     for document in (secret, *map(asking_pod, ASKING)):
@@ -156,7 +177,7 @@ def test_no_key_of_the_copy_is_certified_again_or_in_use(made):
     kept = [path for path, text in now.files.items() if any(key in text for key in keys)]
     assert [path for path in kept if not UNUSED.search(path)] == []
     stored = made.cluster.etcdctl(made.here, "m1", "get", "--prefix", "/registry/secrets/")
-    assert set(re.findall(rb"k8s:enc:\w+:v1:(\w+):", stored)) == {b"key2"}
+    assert set(re.findall(rb"k8s:enc:\w+:v1:(\w+):", stored)) == {b"key3"}
 
 
 def test_no_pod_saw_a_401_or_restarted_and_no_write_failed(made):

@@ -1,18 +1,33 @@
-"""One edit replaces both workers, at first with a wrong key. An application with two replicas and no PDB serves at all times."""
+"""Workers leave a cluster without harm to its application. The tests share the cluster, and each also runs alone."""
 
+import json
 import subprocess
 from contextlib import contextmanager
 
 import asyncssh
 import pytest
 
-from labkit.product import journal
+from labkit.product import journal, wait_for
 from labkit.traffic import ServiceClient
 from sealab.gobuild import binary
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(1500)]
+pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(1500)]
 
 OLD, NEW = ["m2", "m3"], ["m4", "m5"]
+BUDGET = {
+    "apiVersion": "policy/v1",
+    "kind": "PodDisruptionBudget",
+    "metadata": {"name": "hello", "namespace": "default"},
+    "spec": {"minAvailable": "100%", "selector": {"matchLabels": {"app": "hello"}}},
+}
+
+
+@pytest.fixture(scope="module")
+def here(module_managed):
+    here = module_managed(5)
+    here.apply(here.site.document(["m1"], OLD))
+    here.ready()
+    return here
 
 
 @contextmanager
@@ -29,12 +44,9 @@ def ready_replicas(cluster):
         counts += map(int, process.stdout)
 
 
-@pytest.mark.alone
-def test_a_replica_is_ready_while_one_edit_replaces_both_workers(managed):
-    here = managed(5)
+def test_a_replica_is_ready_while_one_edit_replaces_both_workers(here):
+    """The new workers have a wrong key at first. The application has two replicas and no PDB."""
     machines = here.site.lab.machines
-    here.apply(here.site.document(["m1"], OLD))
-    here.ready()
     cluster = here.cluster()
     cluster.kubectl("rollout", "status", "deployment/hello", "--timeout=120s", timeout=130)
     service = cluster.get("service", "hello")["spec"]
@@ -63,3 +75,31 @@ def test_a_replica_is_ready_while_one_edit_replaces_both_workers(managed):
         cluster.kubectl("rollout", "status", "deployment/hello", "--timeout=120s", timeout=130)
     assert min(counts) == 1, counts
     assert client.lost == [], f"{client.asked} requests, {client.retries} retries"
+
+
+def test_a_blocked_drain_names_the_budget_and_goes_on_without_it(here):
+    cluster = here.cluster()
+    workers = [row["name"] for row in here.get()["spec"]["hosts"][1:]]
+
+    def running():
+        return [p for p in cluster.pods("app=hello", "default") if p["status"]["phase"] == "Running"]
+
+    wait_for("hello to run", lambda: len(running()) >= 2, 120)
+    cluster.kubectl("apply", "-f", "-", stdin=json.dumps(BUDGET))
+    crowded = running()[0]["spec"]["nodeName"]
+    kept = next(name for name in workers if name != crowded)
+    here.apply(here.site.document(["m1"], [kept]))
+
+    def named():
+        return next((c["message"] for c in here.get()["status"]["conditions"] if "DrainBlocked" in c["reason"]), None)
+
+    message = wait_for("DrainBlocked", named, 150)
+    assert f"draining {crowded}" in message
+    assert "disruption budget" in message
+    assert "hello" in message
+    assert here.site.lab.machines[crowded].exec("test -e /etc/kubernetes/kubelet.conf", check=False).returncode == 0
+
+    cluster.kubectl("delete", "pdb", "hello")
+    here.ready()
+    assert cluster.ready_nodes() == {"m1", kept}
+    assert here.site.lab.machines[crowded].exec("test -e /etc/kubernetes", check=False).returncode != 0

@@ -30,7 +30,10 @@ def created(managed, versions, control_plane=CONTROL_PLANE, workers=WORKERS):
     here = managed(*large, len(workers), images=(*(f"kubernetes:{v}" for v in versions), *OTHERS))
     here.apply(here.site.document(control_plane, workers, images=images(versions[0])))
     here.ready()
-    return here, here.site.lab.machines, here.cluster()
+    cluster = here.cluster()
+    restarts = cluster.kubectl("get", "pods", "-A", "-l", "k8s-app=kube-proxy", "-o", "jsonpath={..restartCount}")
+    assert set(restarts.split()) == {"0"}, "they had their own load balancer from the start"
+    return here, here.site.lab.machines, cluster
 
 
 def show_steps(machines, epoch):
@@ -43,9 +46,19 @@ def etcd_versions(here, cluster):
     return [member["Status"]["version"].rpartition(".")[0] for member in status]
 
 
-@pytest.mark.parametrize("versions", [(PREVIOUS, KUBERNETES), FOUR_MINORS], ids=["one minor", "three minors"])
-def test_nobody_notices_an_upgrade_directly_after_the_creation(managed, limit, versions):
+def test_nobody_notices_an_upgrade_directly_after_the_creation_and_a_frozen_api_server_costs_only_its_own_node(managed, limit):
+    versions = (PREVIOUS, KUBERNETES)
     here, machines, cluster = created(managed, versions)
+    upgrade(here, machines, cluster, versions, limit)
+    freeze_an_api_server(here, machines, cluster, limit)
+
+
+def test_nobody_notices_an_upgrade_over_three_minors(managed, limit):
+    here, machines, cluster = created(managed, FOUR_MINORS)
+    upgrade(here, machines, cluster, FOUR_MINORS, limit)
+
+
+def upgrade(here, machines, cluster, versions, limit):
     assert etcd_versions(here, cluster) == ["3.5"] * 3
     progress = []
 
@@ -80,10 +93,7 @@ def test_nobody_notices_an_upgrade_directly_after_the_creation(managed, limit, v
     assert [f"curl's exit code {code} at {at - began:.0f} s" for at, code in application.repeated] == []
 
 
-def test_a_frozen_api_server_costs_only_its_own_node(managed, limit):
-    here, machines, cluster = created(managed, (KUBERNETES,))
-    restarts = cluster.kubectl("get", "pods", "-A", "-l", "k8s-app=kube-proxy", "-o", "jsonpath={..restartCount}")
-    assert set(restarts.split()) == {"0"}, "they had their own load balancer from the start"
+def freeze_an_api_server(here, machines, cluster, limit):
     with (
         NodeWatch(cluster, [machines["m2"].address]) as nodes,
         application_client(cluster, machines["m5"]) as application,
