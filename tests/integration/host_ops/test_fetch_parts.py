@@ -97,7 +97,9 @@ async def test_a_bad_download_leaves_nothing(m1, server, fault, curl):
     assert result.rc == 1
     assert "1 failed" in result.log
     assert (await m1.port_.facts(FactsQuery())).parts == frozenset()
-    assert {"corrupt": "sha256", "absent": "404", "password": "401"}[fault] in result.log
+    assert {"corrupt": "have sha256", "absent": "404", "password": "401"}[fault] in result.log.splitlines()[-1], (
+        "the status quotes that line"
+    )
 
 
 @pytest.mark.parametrize("curl", [pytest.param(True, marks=pytest.mark.binaries), False], ids=["curl", "bash"])

@@ -34,19 +34,22 @@ wait_for_batch() {
 	for one in $batch; do
 		[ -f "$S/store/$one" ] && continue
 		failed=$((failed + 1))
+		cat "in/errors.$one" >&2
+		[ -n "$cause" ] || cause=$(tail -n 1 "in/errors.$one")
 		[ -n "$disk" ] || disk=$(disk_usage "$S/store")
 		rm -f "$S/store/$one.get"
 	done
 	batch='' running=0
 }
 
-batch='' running=0 failed=0 disk=''
+batch='' running=0 failed=0 cause='' disk=''
 while read -r digest place; do
 	[ -f "$S/store/$digest" ] && continue
-	fetch "$digest" "$place" </dev/null &
+	fetch "$digest" "$place" </dev/null 2>"in/errors.$digest" &
 	batch="$batch $digest"
 	running=$((running + 1))
 	[ "$running" -lt 4 ] || wait_for_batch
 done <in/wanted
 wait_for_batch
-[ "$failed" -eq 0 ] || fail "fetching parts from $server: $failed failed: $disk"
+# A full disk has no room for the cause either.
+[ "$failed" -eq 0 ] || fail "fetching parts from $server: $failed failed: ${cause:-the disk may be full} (the disk: $disk)"
