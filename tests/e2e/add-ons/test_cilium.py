@@ -25,7 +25,6 @@ CAPABILITIES = ["CHOWN", "KILL", "NET_ADMIN", "NET_RAW", "IPC_LOCK", "SYS_ADMIN"
 """Cilium's own list without SYS_MODULE and SYS_RESOURCE, which a container may lack."""
 LAB_VALUES = {"l7Proxy": False, "securityContext": {"capabilities": {"ciliumAgent": CAPABILITIES, "cleanCiliumState": CAPABILITIES}}}
 UNTIL_THE_NEXT_BOOT = (
-    Intended("settings net.ipv4.fib_multipath_use_neigh: *", "the agent sets it, and records no former value"),
     Intended("nft table ip raw: new", "an empty table of iptables; rules in it would be differences of their own"),
     Intended("mounts /sys/fs/bpf bpf: new", "outside containers, systemd has mounted it, and other programs use it too"),
 )

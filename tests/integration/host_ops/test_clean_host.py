@@ -71,6 +71,19 @@ async def test_the_end_of_forwarding_does_not_let_a_hardened_host_accept_redirec
     assert (forwarding.read_text(), redirects.read_text()) == ("0\n", "0\n")
 
 
+async def test_a_host_gets_back_the_settings_that_its_pod_network_has_changed(cleanable):
+    m1 = cleanable
+    before = {"net/ipv4/conf/all/rp_filter": 1, "net/ipv4/fib_multipath_use_neigh": 0, "kernel/timer_migration": 1}
+    await done(m1, Claim("c1", "m1"))
+    (m1.box.state / "settings").write_text("".join(f"/proc/sys/{name}:{value}\n" for name, value in before.items()))
+    for name, value in before.items():
+        file = m1.file(f"/proc/sys/{name}")
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(f"{1 - value}\n")
+    await done(m1, CleanHost(ROOT))
+    assert {name: int(m1.file(f"/proc/sys/{name}").read_text()) for name in before} == before
+
+
 async def test_other_files_in_root_s_kube_directory_survive(cleanable):
     m1 = cleanable
     await done(m1, Claim("c1", "m1"))

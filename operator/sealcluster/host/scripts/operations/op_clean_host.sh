@@ -145,6 +145,8 @@ if [ -s "$S/settings" ]; then
 			net/netfilter/nf_conntrack_tcp_timeout_established net/netfilter/nf_conntrack_tcp_timeout_close_wait; do
 			printf '%s\n' "$name"
 		done
+		# Cilium's agent changes these. Without the first, the host would accept forged source addresses until its next boot.
+		printf '%s\n' net/ipv4/conf/all/rp_filter net/ipv4/fib_multipath_use_neigh kernel/timer_migration
 		# It comes last, because the kernel turns it on when forwarding ends. ufw and hardened hosts have it off.
 		echo net/ipv4/conf/all/accept_redirects
 	} | while read -r name; do
