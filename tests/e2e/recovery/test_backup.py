@@ -29,7 +29,6 @@ def test_a_new_management_cluster_takes_a_cluster_over_from_its_backup(managed, 
         here.secret_of("s3-login", login)
         here.apply(site.document(["m1"], ["m2"], etcd={"backup": backup}))
         here.ready()
-        here.plane.kubectl("annotate", "sealcluster", "ha", "sealcluster.io/snapshot=now")
         stored = here.told("a backup", lambda: here.get()["status"].get("backups"), 300)
         assert [f"s3://{BUCKET}/{path}" for path in server.objects()] == [stored[0]["name"]]
         here.cluster().kubectl("create", "configmap", "later")
