@@ -83,7 +83,8 @@ class StatusHistory:
 def _unfounded(body: dict[str, Any]) -> list[str]:
     """Return the conditions that are True only because there is nothing to judge yet."""
     broken = []
-    if condition(body, "ControlPlaneInitialized")[0] == "False":
+    # Its other reasons are about lost keys or records, without which a cluster keeps running.
+    if condition(body, "ControlPlaneInitialized") in {("False", "Provisioning"), ("False", "KubeadmInitFailed")}:
         broken += [f"{kind} is True without a control plane" for kind in OF_A_RUNNING_CLUSTER if condition(body, kind)[0] == "True"]
     if condition(body, "ImageAvailable")[0] == "Unknown" and condition(body, "GuestsApplied")[0] == "True":
         broken.append("GuestsApplied is True although the images are not known")

@@ -63,3 +63,21 @@ def test_an_object_of_the_same_name_begins_anew():
     other = body(("Ready", "False", 1))
     other["metadata"]["uid"] = "v"
     assert history.check(other, at(9)) == []
+
+
+@pytest.mark.parametrize(
+    ("cause", "reason", "claimed", "is_reported"),
+    [
+        (("ControlPlaneInitialized", "False"), "Provisioning", "EndpointReachable", True),
+        (("ControlPlaneInitialized", "False"), "KubeadmInitFailed", "GuestsApplied", True),
+        (("ControlPlaneInitialized", "False"), "Provisioning", "HostsReachable", False),
+        (("ControlPlaneInitialized", "False"), "PKIMissing", "Available", False),
+        (("ImageAvailable", "Unknown"), "Initializing", "GuestsApplied", True),
+        (("ImageAvailable", "Unknown"), "Initializing", "Available", False),
+        (("ImageAvailable", "True"), "AsExpected", "GuestsApplied", False),
+    ],
+)
+def test_a_condition_is_not_true_before_it_can_be_judged(cause, reason, claimed, is_reported):
+    version = body((*cause, 5), (claimed, "True", 5))
+    version["status"]["conditions"][0]["reason"] = reason
+    assert bool(StatusHistory().check(version, at(5))) == is_reported
