@@ -36,5 +36,5 @@ def test_standard_adds_at_most_20_seconds(site, tmp_path, limit):
             else:
                 assert not top()
             here.lab.down()
-    print(seconds)  # noqa: T201 - the figure for docs/performance.md
+    print(seconds)  # noqa: T201 - a figure for people who run it with -s
     limit(seconds["standard"] - seconds["bare"], 20, "standard")

@@ -205,7 +205,7 @@ def test_no_request_is_lost_while_a_host_with_traefik_is_drained(shop):
     del row["maintenance"]
     here.apply(shop.document)
     here.ready()
-    print(f"{len(answers)} requests during the drain")  # noqa: T201 - the figure for docs/performance.md
+    print(f"{len(answers)} requests during the drain")  # noqa: T201 - a figure for people who run it with -s
     assert [(number, each) for number, each in enumerate(answers) if not each.startswith(SERVED)] == []
 
 

@@ -95,7 +95,7 @@ class Rack:
     def seconds_until_elsewhere(self, pod, host, began):
         wait_for(f"{pod} to leave {host}", lambda: self.host_of(pod) not in ("", host), 400, every=2)
         seconds = time.monotonic() - began
-        print(f"{pod} ran elsewhere after {seconds:.0f} s")  # noqa: T201 - the figure for docs/performance.md
+        print(f"{pod} ran elsewhere after {seconds:.0f} s")  # noqa: T201 - a figure for people who run it with -s
         return seconds
 
     def assert_ready_without_a_trace(self):
