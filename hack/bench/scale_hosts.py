@@ -111,6 +111,9 @@ class WireHost:
 
         yield blocks()
 
+    def disconnect(self) -> None:
+        """Do nothing: idle connections close themselves."""
+
     def __getattr__(self, verb: str) -> Any:
         raise AssertionError(f"{self._name}: the operator called `{verb}` on a finished cluster")
 

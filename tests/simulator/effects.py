@@ -159,6 +159,9 @@ class _CountedHost:
     def parallel_sends(self) -> int:
         return self._inner.parallel_sends
 
+    def disconnect(self) -> None:
+        self._inner.disconnect()
+
     async def facts(self, query: FactsQuery) -> HostFacts:
         return await self._effects.read(lambda: self._inner.facts(query))
 

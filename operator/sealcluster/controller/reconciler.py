@@ -457,6 +457,7 @@ class Reconciler:
         self._status.resume()
         self._engine = engine
         self._engine_task = asyncio.create_task(engine.run(lambda report: report.released), name=f"engine {self.namespace}/{self.name}")
+        self._engine_task.add_done_callback(lambda _task: engine.disconnect())
 
     async def _stop_engine(self) -> None:
         if self._engine_task is not None:

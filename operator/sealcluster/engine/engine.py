@@ -223,6 +223,10 @@ class Engine:
             if self._scheduler.fenced is None:
                 await self._failure_log.flush()
 
+    def disconnect(self) -> None:
+        """Log out of all hosts. A process that outlives the engine calls this after `run`."""
+        self._observer.disconnect()
+
     async def close(self) -> tuple[Problem, ...]:
         """Run the actions that the phases leave to the end of a command, after `run`, and return what has failed."""
         failures = self._observer.failures
@@ -321,6 +325,7 @@ class Engine:
     async def _pass(self) -> Report:
         """Plan, start actions and report. Then wait until there is a reason to plan again, and return the report."""
         view, plans, began = await self._decide()
+        self._observer.disconnect_released()
         if self._failing_spec() is not None:
             self._reference_watch.resume()
         self._background.observe_backups()

@@ -51,6 +51,8 @@ class Observer(Knowledge):
     stale: set[str] = field(default_factory=set)
     """Hosts to observe again at the end of this pass, because their last observation is out of date."""
     connections: dict[str, HostPort] = field(default_factory=dict)
+    _contacted: set[str] = field(default_factory=set)
+    """Hosts that were observed since we last disconnected from them."""
     _probes: ClusterProbes = field(init=False)
     _canary: CanaryMonitor = field(init=False)
     _observe_nodes: Coalesced = field(init=False)
@@ -103,6 +105,22 @@ class Observer(Knowledge):
     def port(self, host: str) -> HostPort:
         """Return the connection to a host that was observed."""
         return self.connections[host]
+
+    def _connect(self, name: str, reach: HostTarget) -> HostPort:
+        """Return the connection to this target, and keep it as the host's."""
+        self.connections[name] = self.ports.hosts.host(reach)
+        self._contacted.add(name)
+        return self.connections[name]
+
+    def disconnect_released(self) -> None:
+        """Log out of the hosts that neither belong to the cluster nor will, so that no root shell of ours stays there."""
+        self.disconnect(keep=self.state.inventory if self.desired.deleting else self.names())
+
+    def disconnect(self, keep: Iterable[str] = ()) -> None:
+        """Log out of all hosts but those in `keep`. That happens only once, because another cluster may use the connection next."""
+        for name in self._contacted.difference(keep):
+            self._contacted.remove(name)
+            self.connections[name].disconnect()
 
     # --- observing ---------------------------------------------------------------------------------------------
     async def observe_all(self, skip: frozenset[str] = frozenset(), *, records: bool = True) -> None:
@@ -276,8 +294,7 @@ class Observer(Knowledge):
                 return
             observation.login = login
             async with self.budgets.observe:
-                connection = self.ports.hosts.host(reach)
-                self.connections[name] = connection
+                connection = self._connect(name, reach)
                 began = monotonic()
                 probe = self.network.probe_for(name, began)
                 query = facts_query(self, name, probe.query if probe else None)

@@ -74,6 +74,10 @@ class SshHost(Transfers):
         """Number of parts that should travel side by side."""
         return FAR_UPLOADS if self._connection.is_distant else NEAR_UPLOADS
 
+    def disconnect(self) -> None:
+        """Log out once the calls that run have ended. The next call connects again."""
+        self._connection.disconnect()
+
     async def facts(self, query: FactsQuery) -> HostFacts:
         """Gather facts in one round trip; changes nothing on the host."""
         mark = nonce()

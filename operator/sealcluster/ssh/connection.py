@@ -103,6 +103,11 @@ class Connection:
         """Whether even the shortest round trip was long."""
         return self._settings.distant <= self._round_trip < math.inf
 
+    def disconnect(self) -> None:
+        """End the shells that wait, and the connection once nothing uses it. The next script connects again."""
+        self._idle.end()
+        self.link.close_when_unused()
+
     async def close(self) -> None:
         """Close for good."""
         self._idle.end()

@@ -33,6 +33,7 @@ class Link:
         self._live: asyncssh.SSHClientConnection | None = None
         self._closed = False
         self._users = 0
+        self._expects_use = True
         self._idle: asyncio.TimerHandle | None = None
         self._tunnelled: list[Link] = []
         if bastion is not None:
@@ -57,6 +58,7 @@ class Link:
     def used(self) -> Iterator[None]:
         """Keep the connection open inside this context; the idle timer starts when the last user leaves."""
         self._users += 1
+        self._expects_use = True
         self._stop_idle_timer()
         try:
             yield
@@ -81,6 +83,11 @@ class Link:
         live.close()
         if self._live is live:
             self._live = None
+
+    def close_when_unused(self) -> None:
+        """Close the connection as soon as its present users have left, unless a new one comes."""
+        self._expects_use = False
+        self._start_idle_timer()
 
     async def close(self) -> None:
         """Close for good. Work that still runs fails, because nobody would close a connection that it opened again."""
@@ -158,7 +165,8 @@ class Link:
     def _start_idle_timer(self) -> None:
         if self._users == 0:
             self._stop_idle_timer()
-            self._idle = asyncio.get_running_loop().call_later(self._settings.idle, self._close_idle)
+            seconds = self._settings.idle if self._expects_use else 0
+            self._idle = asyncio.get_running_loop().call_later(seconds, self._close_idle)
 
     def _close_idle(self) -> None:
         self._idle = None

@@ -79,6 +79,27 @@ async def test_a_script_waits_only_for_its_own_background_processes(sshd, pool, 
     assert (output.stdout, output.stderr) == (b"child\nparent\n", "")
 
 
+async def test_disconnecting_ends_the_shell_and_the_next_script_connects_for_good(sshd, pool):
+    connection = pool.connection(host_of(sshd))
+    processes = family(await shell_of(connection))
+    connection.disconnect()
+    await eventually(lambda: connection.link.live is None and not any(map(alive, processes)))
+    shell = await shell_of(connection)
+    await asyncio.sleep(0.01)  # lets a timer fire that is due at once
+    assert await shell_of(connection) == shell
+
+
+async def test_disconnecting_waits_for_a_script_that_runs(sshd, pool):
+    connection = pool.connection(host_of(sshd))
+    async with connection.open("read -r _; echo $$", within=20, doing="waiting") as request:
+        connection.disconnect()
+        await request.write(b"\n")
+        await request.wait_until_ended()
+    assert request.rc == 0
+    shell = int(request.output())
+    await eventually(lambda: connection.link.live is None and not alive(shell))
+
+
 async def test_a_running_script_is_in_no_process_list(connection):
     word = os.urandom(8).hex()
     async with connection.open((f"secret={word}", Code(f": {word}; read -r _")), within=20, doing="waiting"):

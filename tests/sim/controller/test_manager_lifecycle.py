@@ -214,6 +214,20 @@ def test_secrets_for_ssh_are_copied_only_for_a_cluster_that_will_be_cleaned():
     simulate_operator(tell, specs.spec(1, 0), ready=True, deletionPolicy="Reset")
 
 
+@pytest.mark.parametrize("policy", ["Retain", "Reset"])
+def test_the_operator_stays_logged_in_only_to_the_hosts_that_it_manages(policy):
+    async def tell(plane):
+        assert plane.model.ledger.logged_in == {"m1", "w1", "w2"}
+        plane.submit(specs.spec(1, 1), deletionPolicy=policy)
+        await plane.until(plane.ready, 600)
+        assert plane.model.ledger.logged_in == {"m1", "w1"}
+        plane.delete()
+        await plane.until(lambda: plane.object() is None, 600)
+        assert plane.model.ledger.logged_in == set()
+
+    simulate_operator(tell, specs.spec(1, 2), ready=True)
+
+
 def test_a_retained_cluster_is_taken_up_by_the_same_object_made_again_while_nobody_watched():
     async def tell(plane):
         known, done = plane.record().cluster_id, steps(plane)

@@ -29,6 +29,7 @@ def test_a_finished_cluster_is_reset(names):
         await deleted(sim, cluster(*names))
         assert sim.work() == {name: ["clean"] for name in names}
         assert sim.clean(*names) == []
+        assert sim.model.ledger.logged_in == set()
 
     simulate(cluster(*names), scenario)
 

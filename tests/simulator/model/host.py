@@ -125,7 +125,12 @@ class ModelHost:
         if self.target.bastion is not None and self.model.network.bastion is not None:
             self._bastion_keys = (self.model.network.bastion_key,)
         login.authenticate(machine, self.target)
+        self.model.ledger.logged_in.add(self.target.name)
         return machine
+
+    def disconnect(self) -> None:
+        """Log out."""
+        self.model.ledger.logged_in.discard(self.target.name)
 
     def _reachable(self, machine: Machine) -> bool:
         return self.model.network.operator_reaches(machine) and machine.port == self.target.port

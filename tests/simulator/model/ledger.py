@@ -32,6 +32,8 @@ class Ledger:
     """By container image: how many machines got its layer from the registry before they joined."""
     calls: Counter[str] = field(default_factory=Counter)
     """By machine: round trips of the operator."""
+    logged_in: set[str] = field(default_factory=set)
+    """The hosts to which an operator has connected, and from which it has not disconnected since."""
     trace: list[str] = field(default_factory=list)
     """One line per event, in order. Equal seeds give equal traces."""
     on_freeing: Callable[[str], None] = lambda _machine: None

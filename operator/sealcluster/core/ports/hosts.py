@@ -166,6 +166,9 @@ class HostPort(Protocol):
     def parallel_sends(self) -> int:
         """Number of calls of `send` that should run side by side."""
 
+    def disconnect(self) -> None:
+        """Log out once the calls that run have ended. The next call connects again."""
+
     async def facts(self, query: FactsQuery) -> HostFacts:
         """Observe the host in one round trip, without changing anything."""
 
