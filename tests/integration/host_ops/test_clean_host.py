@@ -84,6 +84,16 @@ async def test_a_host_gets_back_the_settings_that_its_pod_network_has_changed(cl
     assert {name: int(m1.file(f"/proc/sys/{name}").read_text()) for name in before} == before
 
 
+async def test_a_source_filter_that_the_owner_has_turned_on_since_stays_on(cleanable):
+    m1, name = cleanable, "/proc/sys/net/ipv4/conf/all/rp_filter"
+    await done(m1, Claim("c1", "m1"))
+    (m1.box.state / "settings").write_text(f"{name}:0\n")
+    m1.file(name).parent.mkdir(parents=True)
+    m1.file(name).write_text("1\n")
+    await done(m1, CleanHost(ROOT))
+    assert m1.file(name).read_text() == "1\n"
+
+
 async def test_other_files_in_root_s_kube_directory_survive(cleanable):
     m1 = cleanable
     await done(m1, Claim("c1", "m1"))

@@ -145,8 +145,10 @@ if [ -s "$S/settings" ]; then
 			net/netfilter/nf_conntrack_tcp_timeout_established net/netfilter/nf_conntrack_tcp_timeout_close_wait; do
 			printf '%s\n' "$name"
 		done
-		# Cilium's agent changes these. Without the first, the host would accept forged source addresses until its next boot.
-		printf '%s\n' net/ipv4/conf/all/rp_filter net/ipv4/fib_multipath_use_neigh kernel/timer_migration
+		# Cilium's agent sets these values. Any other one is the owner's choice, and stays.
+		for setting in net/ipv4/conf/all/rp_filter=0 net/ipv4/fib_multipath_use_neigh=1 kernel/timer_migration=0; do
+			if grep -q -s -x "${setting#*=}" "$R/proc/sys/${setting%=*}"; then printf '%s\n' "${setting%=*}"; fi
+		done
 		# It comes last, because the kernel turns it on when forwarding ends. ufw and hardened hosts have it off.
 		echo net/ipv4/conf/all/accept_redirects
 	} | while read -r name; do
