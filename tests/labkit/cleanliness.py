@@ -163,7 +163,6 @@ INTENDED = (
     Intended("files /var/log/sudo.log: nothing became *", "sudo's log begins with the first command"),
     Intended("files /var/log/user.log: nothing became *", "rsyslog makes each file for its first message"),
     Intended("files /var/backups/*: nothing became *", "a timer copies the list of packages at midnight"),
-    Intended("settings net.ipv4.tcp_fastopen_key: *", "the kernel draws it at each boot"),
 )
 """Expected differences of any clean machine."""
 LOADED_MODULES = Intended("settings net.*: nothing became *", "a kernel module brings its settings, and stays loaded until the next boot")
