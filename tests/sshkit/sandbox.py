@@ -117,7 +117,7 @@ class Sandbox:
         for folder in (
             self.root / "etc",
             self.root / "var/lib",
-            self.root / "proc/sys",
+            self.root / "proc/sys/kernel/random",
             self.root / "run/systemd/system",
             self.units,
             self.bin,
@@ -129,7 +129,9 @@ class Sandbox:
         (self.root / "etc/hosts").write_text("127.0.0.1 localhost\n")
         for name in ("meminfo", "net", "filesystems", "cpuinfo"):
             (self.root / "proc" / name).symlink_to(f"/proc/{name}")
-        (self.root / "proc/sys/kernel").symlink_to("/proc/sys/kernel")
+        # These are copies: through a link, a test that runs as root would change this computer's kernel.
+        for name in ("proc/sys/kernel/hostname", "proc/sys/kernel/random/boot_id"):
+            (self.root / name).write_text(Path("/", name).read_text())
         self.tool("systemd-run", SYSTEMD_RUN.replace("@UNITS@", str(self.units)))
         self.tool("systemctl", SYSTEMCTL.replace("@UNITS@", str(self.units)))
         if not needs.declared():

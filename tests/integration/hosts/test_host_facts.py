@@ -92,10 +92,9 @@ async def test_the_system_tells_whether_it_needs_a_reboot(m1, file, answer, requ
 async def test_what_rarely_changes_is_read_only_when_it_may_have(m1, event):
     answers = {"uname": "aarch64", "systemctl": "systemd 252", "modprobe": ">/dev/null"}
     m1.file("/proc/net").unlink()  # this machine may have loaded IPVS
-    m1.file("/proc/sys/kernel").unlink()
     boot, online = m1.file("/proc/sys/kernel/random/boot_id"), m1.file("/sys/devices/system/cpu/online")
     for file in (boot, online):
-        file.parent.mkdir(parents=True)
+        file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text("0\n")
 
     async def cpus_before_and_after():
