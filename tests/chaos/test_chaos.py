@@ -42,7 +42,7 @@ def test_a_cluster_reaches_its_spec_despite_random_faults(managed):
     end = time.monotonic() + MINUTES * 60
     creations, edits, writes, init_counts = 0, 0, 0, []
     with StatusChecker(env.plane) as checker, FaultInjector(lab, env.operator, SEED) as injector:
-        while time.monotonic() < end:
+        while True:
             shape = rng.choice(SHAPES)
             env.apply(env.site.document(*shape))
             creations += 1
@@ -67,8 +67,9 @@ def test_a_cluster_reaches_its_spec_despite_random_faults(managed):
                     assert int(now.get("configmap", "register")["data"]["number"]) >= register.confirmed, "a confirmed write is gone"
                 init_counts.append(_init_count(machines))
                 writes += register.confirmed
-            if time.monotonic() < end:
-                env.delete(seconds=1200)
+            if time.monotonic() >= end:
+                break
+            env.delete(seconds=1200)
     env.ready(seconds=900)
     assert env.cluster().ready_nodes() == {name for part in shape for name in part}
     env.delete(seconds=600)

@@ -103,6 +103,8 @@ def by_kubeadm(site, control_plane, workers, version, endpoint="", *, unusual=Fa
             machine.rootfs, "/etc/systemd/system/k8s-certs-renew.timer", "[Timer]\nOnCalendar=yearly\n[Install]\nWantedBy=timers.target\n"
         )
         _write(machine.rootfs, "/etc/default/kubelet", "KUBELET_EXTRA_ARGS=--max-open-files=999999\n")
+        _write(machine.rootfs, "/etc/sysctl.d/k8s.conf", "net.ipv4.ip_forward = 1\n")
+        machine.exec("sysctl -q -p /etc/sysctl.d/k8s.conf")
         machine.exec(
             "cd /root && bash kubelet-pre-start.sh && dpkg --force-confold -i *.deb && rm *.deb && apt-mark hold kubelet", timeout=180
         )

@@ -16,8 +16,10 @@ from labkit.built_in import HELLO, mirror_of
 from labkit.cluster import Cluster
 from labkit.firmware import firmware
 from labkit.host_scripts import attach_disk, empty_disk, example
+from labkit.machines import numbered
 from labkit.product import journal, touched
 from sealab import debian, faults
+from sealab.machines.systems import UBUNTU
 from sealab.mirror import FLANNEL
 from sealab.versions import KUBERNETES, PREVIOUS
 
@@ -37,8 +39,8 @@ class Proxy(SimpleHTTPRequestHandler):
 
 @pytest.fixture(scope="module")
 def here(module_site):
-    """Four machines that get packages only through a proxy. Each worker has an empty disk."""
-    site = module_site(4, images=["hello:v1"])
+    """Four machines with apt that get packages only through a proxy. Each worker has an empty disk."""
+    site = module_site(*numbered(4, system=UBUNTU), images=["hello:v1"])
     handler = functools.partial(Proxy, directory=debian.crun_repository())
     with contextlib.ExitStack() as stack:
         proxy = stack.enter_context(ThreadingHTTPServer((site.lab.bridge_address, 0), handler))

@@ -170,7 +170,8 @@ def test_hosts_whose_nodes_were_deleted_join_again(here):
 def test_a_deleted_namespace_leaves_machines_as_they_were(here):
     """The Secret for SSH goes first, and the image's check script has left a program."""
     machines = running(here)
-    machines["m1"].exec("test -x /usr/bin/lsof")
+    assert "/usr/bin/lsof" not in here.before["m2"]["files"]
+    machines["m2"].exec("test -x /usr/bin/lsof")
     here.plane.kubectl("delete", "namespace", here.namespace, "--wait=false")
     wait_for("the namespace to be gone", lambda: here.plane.kubectl("get", "namespace", here.namespace, check=False).returncode != 0, 300)
     assert_clean(here.before, {name: picture(machines[name]) for name in here.before})
