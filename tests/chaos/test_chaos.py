@@ -8,7 +8,7 @@ import pytest
 
 from chaos.checkers import Register, StatusChecker
 from chaos.fault_injector import FaultInjector
-from labkit.cleanliness import Intended, assert_clean, picture
+from labkit.cleanliness import REBOOTED, Intended, assert_clean, picture
 from labkit.product import journal
 
 MINUTES = float(os.environ.get("CHAOS_MINUTES", "0"))
@@ -28,10 +28,7 @@ SHAPES = [
     (["m2"], ["m4", "m1"]),
 ]
 
-REBOOTED = (
-    Intended("units unit blockdev@dev-loop*.target: *", "the disk of a lab machine is a different loop device after each boot"),
-    Intended("units unit machine-ssh-keys.service: *", "creates SSH keys only at the first boot"),
-)
+OTHER_DISK = Intended("units unit blockdev@dev-loop*.target: *", "the disk of a lab machine is a different loop device after each boot")
 
 
 def test_a_cluster_reaches_its_spec_despite_random_faults(managed):
@@ -80,7 +77,7 @@ def test_a_cluster_reaches_its_spec_despite_random_faults(managed):
     )
     assert checker.wrong == []
     assert all(count <= 1 for count in init_counts), init_counts
-    assert_clean(before, {name: picture(machine) for name, machine in machines.items()}, *REBOOTED)
+    assert_clean(before, {name: picture(machine) for name, machine in machines.items()}, OTHER_DISK, *REBOOTED)
 
 
 def _write_until(env, register, seconds):

@@ -165,6 +165,12 @@ INTENDED = (
     Intended("files /var/backups/*: nothing became *", "a timer copies the list of packages at midnight"),
 )
 """Expected differences of any clean machine."""
+
+REBOOTED = (
+    Intended("units unit machine-ssh-keys.service: *", "creates SSH keys only at the first boot"),
+    Intended("settings net.ipv4.tcp_fastopen_key: *", "the kernel draws it at each boot, once systemd-resolved listens"),
+)
+"""Further differences of a machine that has booted between the two pictures."""
 LOADED_MODULES = Intended("settings net.*: nothing became *", "a kernel module brings its settings, and stays loaded until the next boot")
 """Expected on a machine with a kernel of its own."""
 

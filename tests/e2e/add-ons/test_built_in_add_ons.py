@@ -7,7 +7,7 @@ import pytest
 
 from labkit.add_ons import ALL, apply, pretend_queue, states
 from labkit.built_in import HELLO, mirror_of
-from labkit.cleanliness import Intended, assert_clean, picture
+from labkit.cleanliness import REBOOTED, assert_clean, picture
 from labkit.cluster import Cluster
 from labkit.first_run import VOLUMES
 from labkit.manifests import ROOT
@@ -18,7 +18,6 @@ from sealab.versions import KUBERNETES, PREVIOUS
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(3600)]  # the add-ons may have to be built first
 
-FIRST_BOOT = Intended("units unit machine-ssh-keys.service: *", "creates SSH keys only at the first boot")
 APPLICATION = f"""
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -144,7 +143,7 @@ def test_they_work_from_a_bundle_and_outlast_a_lost_host_and_an_upgrade(site, tm
 
     here.cli("delete", "default", "--reset", "--yes", "--state", str(here.folder / "state"))
     assert keeper.exec("cat /opt/local-path-provisioner/*/file").stdout == b"kept\n"
-    assert_clean(before, {name: picture(machine) for name, machine in machines.items()}, VOLUMES, FIRST_BOOT)
+    assert_clean(before, {name: picture(machine) for name, machine in machines.items()}, VOLUMES, *REBOOTED)
 
 
 def test_the_operator_installs_changes_repairs_and_removes_them(managed):

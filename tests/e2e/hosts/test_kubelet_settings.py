@@ -8,7 +8,7 @@ import time
 import pytest
 import yaml
 
-from labkit.cleanliness import Intended, assert_clean, picture
+from labkit.cleanliness import REBOOTED, assert_clean, picture
 from labkit.kubelets import running_settings, start_pod
 from labkit.product import LAB_KUBEADM, wait_for
 from sealab import faults
@@ -168,5 +168,4 @@ def test_cleaning_removes_the_patches_and_the_kubelets_file_for_logind(here, bar
     machines = here.site.lab.machines
     machines["m3"].exec("test -e /etc/systemd/logind.conf.d/99-kubelet.conf")
     here.delete()
-    first_boot = Intended("units unit machine-ssh-keys.service: *", "creates SSH keys only at the first boot")
-    assert_clean(bare, {name: picture(machine) for name, machine in machines.items()}, first_boot)
+    assert_clean(bare, {name: picture(machine) for name, machine in machines.items()}, *REBOOTED)

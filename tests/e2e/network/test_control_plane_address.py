@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from labkit.cleanliness import Intended, assert_clean, picture
+from labkit.cleanliness import REBOOTED, assert_clean, picture
 from labkit.product import wait_for
 from labkit.traffic import ApiClient
 from sealab.versions import KUBERNETES
@@ -157,5 +157,4 @@ def test_the_control_planes_address_outlives_each_of_its_hosts(managed, fault):
     assert holders(machines, second) == []
 
     here.delete()
-    keys = Intended("units unit machine-ssh-keys.service: *", "creates SSH keys only at the first boot")
-    assert_clean(before, {name: picture(machine) for name, machine in machines.items()}, keys)
+    assert_clean(before, {name: picture(machine) for name, machine in machines.items()}, *REBOOTED)
