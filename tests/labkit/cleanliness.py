@@ -167,7 +167,8 @@ INTENDED = (
 """Expected differences of any clean machine."""
 
 REBOOTED = (
-    Intended("units unit machine-ssh-keys.service: *", "creates SSH keys only at the first boot"),
+    Intended("units unit ldconfig.service: loaded active exited became loaded inactive dead", "it runs at the first boot only"),
+    Intended("units unit machine-ssh-keys.service: loaded active exited became loaded inactive dead", "it runs at the first boot only"),
     Intended("settings net.ipv4.tcp_fastopen_key: *", "the kernel draws it at each boot, once systemd-resolved listens"),
 )
 """Further differences of a machine that has booted between the two pictures."""
