@@ -167,7 +167,6 @@ INTENDED = (
 """Expected differences of any clean machine."""
 
 REBOOTED = (
-    Intended("units unit ldconfig.service: loaded active exited became loaded inactive dead", "it runs at the first boot only"),
     Intended("units unit machine-ssh-keys.service: loaded active exited became loaded inactive dead", "it runs at the first boot only"),
     Intended("settings net.ipv4.tcp_fastopen_key: *", "the kernel draws it at each boot, once systemd-resolved listens"),
 )

@@ -8,7 +8,7 @@ import socket
 import pytest
 
 from labkit.built_in import assert_pods_connected, mirror_of
-from labkit.cleanliness import REBOOTED, assert_clean, picture
+from labkit.cleanliness import REBOOTED, Intended, assert_clean, picture
 from labkit.cluster import Cluster
 from labkit.machines import FIREWALL_IS_ON
 from labkit.product import journal, touched, wait_for
@@ -36,6 +36,8 @@ RUNTIME = """
 [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.{name}]
   runtime_type = "io.containerd.runc.v2"
 """
+
+LDCONFIG = Intended("units unit ldconfig.service: loaded active exited became loaded inactive dead", "it runs at the first boot only")
 
 
 class Mixed:
@@ -175,4 +177,4 @@ def test_debian_13_with_rust_and_ufw_debian_12_and_debian_11_with_firewalld(mixe
     for name in ("m1", "m3"):
         here.run(name, FIREWALL_IS_ON)
         assert not here.admits(name, "m2")
-    assert_clean(before, here.pictures(*everybody), *REBOOTED)
+    assert_clean(before, here.pictures(*everybody), LDCONFIG, *REBOOTED)
