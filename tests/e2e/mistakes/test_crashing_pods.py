@@ -9,6 +9,7 @@ import pytest
 
 from labkit.broken_images import with_broken
 from labkit.product import IMAGES, LAB_KUBEADM
+from labkit.sickness import FIVE_MINUTES, assert_named
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400), pytest.mark.xdist_group("crashing-pods")]
 
@@ -92,7 +93,7 @@ def test_an_update_replaces_running_containers_whose_tag_names_another_image(her
     assert runs(here, "kube-proxy")
     apply(here, broken(here, "kube-proxy", tmp_path))
     here.told("the broken kube-proxy to take the place of the good one", lambda: not runs(here, "kube-proxy"), 900)
-    here.ready(seconds=900)
+    assert_named(here, "kube-proxy.* keeps crashing .*exec format error", FIVE_MINUTES)
     assert not runs(here, "kube-proxy")
     apply(here)
     here.ready(seconds=900)
