@@ -1,5 +1,8 @@
 """A master whose link is cut early in its join goes on joining where nobody sees it: the next one waits, whichever operator asks."""
 
+import json
+from datetime import datetime
+
 import pytest
 
 from labkit.product import journal
@@ -18,6 +21,14 @@ def times(here, name, state):
     """When joins on this machine came to this state, in seconds of the clock that all lab machines share."""
     lines = here.site.lab.machines[name].exec("cat /var/lib/sealcluster/journal").stdout.decode().splitlines()
     return [int(words[1]) for words in map(str.split, lines) if words[2:4] == [state, JOIN]]
+
+
+def promoted_at(here, member):
+    """Returns the second in which this member got its vote, according to the log of the first member."""
+    log = here.site.lab.machines["m1"].exec("cat /var/log/pods/kube-system_etcd-m1_*/etcd/*.log").stdout.decode()
+    entries = (json.loads(line[line.index("{") :]) for line in log.splitlines() if '"promote member"' in line)
+    first = min(entry["ts"] for entry in entries if entry["promoted-member-id"] == f"{member['ID']:x}")
+    return int(datetime.fromisoformat(first).timestamp())
 
 
 def test_the_next_master_waits_for_one_that_is_lost_in_its_join(managed, fault):
@@ -47,5 +58,7 @@ def test_the_next_master_waits_for_one_that_is_lost_in_its_join(managed, fault):
     members = cluster.etcd_members(here.site, "m1")
     assert sorted(m["name"] for m in members) == ["m1", "m2", "m3"]
     assert not any(m.get("isLearner") for m in members)
-    first = times(here, lost, "done") + times(here, lost, "failed")
-    assert times(here, other, "started")[0] >= min(first), "two masters joined at once"
+    # A join changes no member once its own votes, so the next one may begin then.
+    (member,) = (m for m in members if m["name"] == lost)
+    turn_ended = min([promoted_at(here, member), *times(here, lost, "failed")])
+    assert times(here, other, "started")[0] >= turn_ended, "two masters changed etcd's members at once"
