@@ -332,3 +332,13 @@ def journal(machine: Machine) -> list[tuple[str, str]]:
     """Returns (state, step) of each line of a machine's journal."""
     lines = machine.exec("cat /var/lib/sealcluster/journal", check=False).stdout.decode().splitlines()
     return [(words[2], words[3]) for words in (line.split() for line in lines) if len(words) == 8]
+
+
+def wait_for_copies(machines: Mapping[str, Machine], masters: Sequence[str]) -> None:
+    """Waits until each of these control-plane hosts has its copies of the registry and of the images. They may follow Ready."""
+
+    def has_its_copies(name: str) -> bool:
+        states = {step: state for state, step in journal(machines[name])}
+        return states.get("registry") == states.get("keep-images") == "done" and "started" not in states.values()
+
+    wait_for("the copies of the registry, which follow Ready", lambda: all(map(has_its_copies, masters)), 300)

@@ -11,7 +11,7 @@ from collections import Counter
 import pytest
 
 from labkit.operator_process import Operator
-from labkit.product import Managed, wait_for
+from labkit.product import Managed, wait_for, wait_for_copies
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1500)]
 
@@ -99,6 +99,7 @@ def seen(here, line):
 
 def check_that_nothing_was_done_twice(here, masters):
     machines = here.site.lab.machines
+    wait_for_copies(machines, masters)
     journals = {name: rows(machine) for name, machine in machines.items()}
     state = record(here)
 

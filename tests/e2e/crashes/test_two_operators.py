@@ -3,7 +3,7 @@
 import pytest
 
 from labkit.operator_process import Operator
-from labkit.product import Managed, wait_for
+from labkit.product import Managed, wait_for, wait_for_copies
 
 SUPERSEDED = ("now manages this cluster", "has seen fencing number")
 """What the record says, or the machine, whichever it asks first."""
@@ -53,6 +53,7 @@ def test_an_operator_that_was_paused_in_a_join_finds_itself_superseded_and_touch
     newer = second(first)
     newer.ready(seconds=600)
     wait_for("the newer number on every machine", lambda: min(fences(newer, "m1", "m2", "m3")) > before, 60)
+    wait_for_copies(newer.site.lab.machines, ["m1", "m2"])
     told = journals(newer, "m1", "m2", "m3")
     assert newer.cluster().ready_nodes() == {"m1", "m2", "m3"}
 

@@ -8,7 +8,7 @@ import yaml
 
 from e2e.creation.benchmark import failed_checks
 from labkit.machines import behind_firewalls
-from labkit.product import commands, journal, wait_for
+from labkit.product import commands, wait_for, wait_for_copies
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200)]
 
@@ -110,14 +110,9 @@ def _commands_once_all(here, machines):
     return sent if sent >= machines else None
 
 
-def _has_its_copies(machine):
-    states = {step: state for state, step in journal(machine)}
-    return states.get("registry") == states.get("keep-images") == "done"
-
-
 def _nothing_to_do(here):
     machines = here.site.lab.machines
-    wait_for("the copies of the registry, which follow Ready", lambda: all(_has_its_copies(machines[name]) for name in MASTERS), 300)
+    wait_for_copies(machines, MASTERS)
     before = {name: untouched(machine) for name, machine in machines.items()}
     generation = json.dumps(here.get()["status"]["conditions"])
     here.operator.kill()
