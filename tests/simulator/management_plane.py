@@ -6,6 +6,7 @@ Unlike `simulation`, which runs only an engine, this runs the whole operator: wa
 from __future__ import annotations
 
 import asyncio
+import copy
 from collections.abc import Callable
 from datetime import UTC, datetime
 from pathlib import Path
@@ -32,6 +33,8 @@ from simulator.operator_process import Process
 from simulator.status_contract import StatusHistory, condition
 
 PLURAL, NAMESPACE = "sealclusters", "tenant"
+Snapshot = tuple[dict[Key, Object], dict[Key, Any]]
+"""The objects of an API server, and the owners of their fields."""
 
 
 class Plane:
@@ -60,9 +63,9 @@ class Plane:
         if error is not None and not isinstance(error, Crash):
             self.model.violate(f"nobody handled: {context.get('message')}: {error!r}")
 
-    async def _check_versions(self) -> None:
-        """Check every version of the object."""
-        async for event, body in self.kube.watch(PLURAL, since=0):
+    async def _check_versions(self, since: int = 0) -> None:
+        """Check every version of the object after this one."""
+        async for event, body in self.kube.watch(PLURAL, since=since):
             if event != "DELETED" and body["metadata"]["name"] == self.name:
                 for problem in self._history.check(body, timestamp(datetime.fromtimestamp(self.model.now(), UTC))):
                     self.model.violate(f"status: {problem}")
@@ -119,6 +122,20 @@ class Plane:
         self.delete()
         for key in [key for key in self.kube.store.objects if key[1] == NAMESPACE and key != self.key]:
             self.kube.store.delete(self.kube.store.kinds[key[0]], key, {})
+
+    def snapshot(self) -> Snapshot:
+        """Take a snapshot of the management cluster's etcd."""
+        return copy.deepcopy((self.kube.store.objects, self.kube.store.owners))
+
+    def restore(self, snapshot: Snapshot) -> None:
+        """Restore a snapshot with a bumped revision: objects have their former versions, new versions go on, and every watch expires."""
+        store = self.kube.store
+        self._reader.cancel()
+        store.objects, store.owners = copy.deepcopy(snapshot)
+        store.version += 1
+        store.compact()
+        self._history = StatusHistory()
+        self._reader = asyncio.get_running_loop().create_task(self._check_versions(since=store.version))
 
     def _apply(self, key: Key, body: Object) -> None:
         self.kube.store.now = self.model.now()

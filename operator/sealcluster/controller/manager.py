@@ -12,7 +12,7 @@ from sealcluster.api import RemovalApproval
 from sealcluster.controller.argocd import ArgoCDRegistrar
 from sealcluster.controller.finalizer import Body
 from sealcluster.controller.phase_durations import Histogram, PhaseDurations
-from sealcluster.controller.reconciler import Adapters, Reconciler
+from sealcluster.controller.reconciler import Adapters, Reconciler, went_back
 from sealcluster.controller.sharing import ALL_SHARDS, shard_of
 from sealcluster.engine import Report
 from sealcluster.engine.polling import Pace
@@ -46,7 +46,7 @@ class Manager:
         self._reconcilers: dict[tuple[str, str], Reconciler] = {}
         """Those of our shards, by namespace and name."""
         self._stopping: set[Reconciler] = set()
-        """Reconcilers whose shards are no longer ours, until they have ended."""
+        """Reconcilers that were released, until they have ended."""
         self._closing = False
         self._argocd = (
             ArgoCDRegistrar(self.client, self.adapters.clock, self.argocd_namespace, self._endpoint, self.namespaces, self.argocd_labels)
@@ -70,6 +70,8 @@ class Manager:
             return
         if known is not None and replaced and _created(known) > _created(body):
             return
+        if known is not None and not replaced and went_back(known, body):
+            self._release(key)  # its reconciler remembers newer records, and would take the restored spec for an edit
         body = self._objects[key] = _compact(with_packed_status(body))
         if shard_of(str(meta["uid"])) in self._shards:
             self._reconcile(key, body)
@@ -107,7 +109,7 @@ class Manager:
                 body,
                 self._durations,
                 self._pace,
-                self._gone,
+                self._ended,
                 inherited=inherited,
                 inside=key == self.own_cluster,
                 lease=self.lease,
@@ -119,7 +121,7 @@ class Manager:
             self._argocd.update(body)
 
     def _release(self, key: tuple[str, str]) -> None:
-        """Leave this SealCluster to another operator."""
+        """Leave this SealCluster to another operator, or to a new reconciler."""
         reconciler = self._reconcilers.pop(key, None)
         if reconciler is not None:
             reconciler.stop()
@@ -135,10 +137,16 @@ class Manager:
         if self._argocd is not None and shard_of(uid) in self._shards:
             self._argocd.delete(*key)
 
-    def _gone(self, reconciler: Reconciler) -> None:
-        """A reconciler has found that its object does not exist any more."""
+    def _ended(self, reconciler: Reconciler) -> None:
+        """Replace a reconciler that has found the management cluster restored, or forget an object that it has found gone."""
         key = (reconciler.namespace, reconciler.name)
-        if self._reconcilers.get(key) is reconciler:
+        if self._reconcilers.get(key) is not reconciler:
+            return
+        if reconciler.rewound:
+            del self._reconcilers[key]
+            body = self._objects[key] = _compact(with_packed_status(reconciler.body))
+            self._reconcile(key, body, inherited=True)
+        else:
             self._delete(key, reconciler.uid)
 
     @property

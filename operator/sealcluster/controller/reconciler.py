@@ -32,7 +32,7 @@ from sealcluster.controller.logs import log_crash
 from sealcluster.controller.phase_durations import PhaseDurations
 from sealcluster.controller.preflight_log import PreflightLog
 from sealcluster.controller.status_reporter import StatusReporter
-from sealcluster.core.errors import Fenced, SealError, TerminalError, TransientError
+from sealcluster.core.errors import Fenced, Rewound, SealError, TerminalError, TransientError
 from sealcluster.core.masking import own_mask
 from sealcluster.core.plan import Problem
 from sealcluster.core.ports import Clock, Management
@@ -41,7 +41,7 @@ from sealcluster.engine import Desired, Engine, Ports, Report
 from sealcluster.engine.admission import is_admitted
 from sealcluster.engine.polling import Pace
 from sealcluster.engine.state_store import created_from, has_accepted_reset, immutable_values, record_retention
-from sealcluster.kube.client import KubeClient
+from sealcluster.kube.client import KubeClient, is_earlier
 from sealcluster.kube.events import EventRecorder
 from sealcluster.kube.management import KubeManagement
 from sealcluster.kube.packed_status import status_in
@@ -80,9 +80,10 @@ class Adapters(Protocol):
 
 @dataclass(eq=False, repr=False)
 class Reconciler:
-    """Runs one task for the object with this UID, until the object is gone or `stop` is called. `gone` is called if the watch did not tell us.
+    """Runs one task for the object with this UID, until the object is gone, it is `rewound`, or `stop` is called.
 
-    `inherited`: another operator has managed it until now. It may have been deleted without our notice, so it is read first.
+    `on_end` is called unless `stop` has ended it.
+    `inherited`: another reconciler has managed it until now. It may have been deleted or restored without our notice, so it is read first.
     `inside`: this operator runs in the cluster. `lease`: the Lease that it renews, for the status.
     `removal_approval`: the removals of hosts that need an approval whatever the spec says.
     """
@@ -93,7 +94,7 @@ class Reconciler:
     body: Body
     durations: PhaseDurations
     pace: Pace
-    gone: Callable[[Reconciler], None]
+    on_end: Callable[[Reconciler], None]
     _: KW_ONLY
     inherited: bool = False
     inside: bool = False
@@ -105,6 +106,8 @@ class Reconciler:
         self.namespace, self.name, self.uid = str(meta["namespace"]), str(meta["name"]), str(meta["uid"])
         self.report: Report | None = None
         """The last report of the engine."""
+        self.rewound = False
+        """True if the management cluster was restored to an earlier time. A new reconciler must then take this one's place."""
         self._changed = asyncio.Event()
         self._management = KubeManagement(self.client, self.namespace, self.name)
         self._events = EventRecorder(self.client, self.adapters.clock, self.namespace, self.name, self.uid, self.instance)
@@ -135,7 +138,7 @@ class Reconciler:
 
     @property
     def done(self) -> bool:
-        """True if the task ended without an exception, because the object is gone."""
+        """True if the task ended without an exception."""
         return self._task.done() and not self.crashed
 
     @property
@@ -162,19 +165,19 @@ class Reconciler:
     async def _run(self) -> None:
         while await self._work():
             await self._stand_by()
-        self.gone(self)
+        self.on_end(self)
 
     async def _work(self) -> bool:
-        """Reconcile until the object is gone. Returns True if another operator took the cluster over before."""
+        """Reconcile until the object is gone or rewound. Returns True if another operator took the cluster over before."""
         await self.pace.await_turn()
         writer = StatusWriter(self.client, self.adapters.clock, self.namespace, self.name, self.uid, status_in(self.body), self._is_owner)
         async with writer:
             self._status.writer = writer
             try:
-                while not writer.gone and not self._fenced:
+                while not (writer.gone or self._fenced or self.rewound):
                     self._changed.clear()
                     try:
-                        if self.inherited and not await self._exists():
+                        if self.inherited and not await self._is_current():
                             return False
                         await self._reconcile()
                         if not await self._wait():
@@ -185,14 +188,20 @@ class Reconciler:
                 await self._stop_engine()
         return self._fenced and not writer.gone
 
-    async def _exists(self) -> bool:
-        """Read the object once. An engine without an object would create the cluster again."""
+    async def _is_current(self) -> bool:
+        """Read the object once, and return False if it is gone or rewound. An engine without an object would create the cluster again."""
+        known = self.body
         found = await self.client.find(SEALCLUSTERS, self.name, self.namespace)
         self.inherited = False
-        return found is not None and found["metadata"]["uid"] == self.uid
+        if found is None or found["metadata"]["uid"] != self.uid:
+            return False
+        if self.body is known and went_back(known, found):
+            # With the spec from before the restore, the old records would seem to have caught up with the hosts.
+            self.body, self.rewound = found, True
+        return not self.rewound
 
     async def _wait(self) -> bool:
-        """Wait until the object changes or the engine ends. Returns False if the object is gone and the watch did not tell us."""
+        """Wait until the object changes or the engine ends. Returns False if it is gone or rewound, and the watch did not tell us."""
         waiter = asyncio.create_task(self._changed.wait())
         tasks: set[asyncio.Task[Any]] = {waiter}
         if self._engine_task is not None:
@@ -200,7 +209,7 @@ class Reconciler:
         try:
             while not (await asyncio.wait(tasks, timeout=EXISTENCE_SECONDS * self.pace.factor(), return_when=asyncio.FIRST_COMPLETED))[0]:
                 try:
-                    if not await self._exists():
+                    if not await self._is_current():
                         return False
                 except TransientError as error:
                     log.info("%s; the object is looked for again later", error.message, extra=self._log_fields)
@@ -482,6 +491,9 @@ class Reconciler:
             self._purged = True
             await self._events.record("Released", "no host belongs to this SealCluster any more")
             await self._release()
+        elif isinstance(error, Rewound):
+            log.warning("%s; reading the SealCluster and its records again", error.message, extra=self._log_fields)
+            self.rewound = True
         elif isinstance(error, Fenced):
             self._superseded(error.message)
         elif isinstance(error, SealError):
@@ -503,3 +515,11 @@ class Reconciler:
                 log.exception("%s", message, extra=self._log_fields)
             self._status_error = message
             self._status.trouble(Reason.INTERNAL_ERROR, message)
+
+
+def went_back(known: Body, read: Body) -> bool:
+    """Return True if an object that was read after the known one is an earlier version of it, or was edited from one."""
+    before, after = known["metadata"], read["metadata"]
+    if int(after.get("generation", 1)) < int(before.get("generation", 1)):
+        return True
+    return is_earlier(after.get("resourceVersion", ""), before.get("resourceVersion", ""))

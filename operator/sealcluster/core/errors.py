@@ -11,6 +11,7 @@
     │   ├── LoginRefused    a BMC has refused the login
     │   └── HostKeyMismatch a host showed another key than the known one
     └── Fenced              a newer operator took over: stop, and change nothing
+        └── Rewound         the store of the records was restored: stop, and read everything again
 
 Any other exception is a bug. It is reported as ``InternalError``, with its traceback in the log.
 """
@@ -115,6 +116,12 @@ class Fenced(SealError):
     """A newer fencing number exists: this operator no longer manages the cluster."""
 
     default_reason = Reason.FENCED
+
+
+class Rewound(Fenced):
+    """The store of the records has gone back in time, with the spec. What this process remembers of them must not be used."""
+
+    default_reason = Reason.STATE_CONFLICT
 
 
 def invalid_spec(message: str, remedy: str = "") -> TerminalError:

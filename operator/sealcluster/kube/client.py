@@ -269,3 +269,11 @@ def _doing(verb: str, resource: Resource, namespace: str | None, name: str | Non
         return f"listing {resource.plural}" + (f" in {namespace}" if namespace else "")
     what = f"{resource.kind} {namespace}/{name}" if namespace and resource.namespaced else f"{resource.kind} {name}"
     return f"{_VERBS[verb]} {what}" if subresource is None else f"{_VERBS[verb]} the {subresource} of {what}"
+
+
+def is_earlier(version: str, other: str) -> bool:
+    """Return True if the first of two resourceVersions of one object is the earlier one, and False if they are no numbers.
+
+    Every write raises the version. Only a restore of etcd brings an earlier one back.
+    """
+    return version.isdecimal() and other.isdecimal() and int(version) < int(other)

@@ -9,12 +9,12 @@ from typing import Any
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core import evidence
-from sealcluster.core.errors import SealError, StateConflict, TerminalError
+from sealcluster.core.errors import Rewound, SealError, StateConflict, TerminalError
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.ports import Credentials, PullAuth
 from sealcluster.core.state import StateRecord
 from sealcluster.kube import secret_data
-from sealcluster.kube.client import KubeClient
+from sealcluster.kube.client import KubeClient, is_earlier
 from sealcluster.kube.errors import Conflict, NotFound
 from sealcluster.kube.pki_store import STAGED, SUFFIXES, PKIStore
 from sealcluster.kube.records import CAPI_TYPE, FINALIZER, is_ours, pack_state, secret, unpack_copies, unpack_state
@@ -56,7 +56,10 @@ class KubeManagement(PKIStore):
         return unpack_state(secret_data.decode(found), self._source("state")), version
 
     async def save_state(self, record: StateRecord, version: str) -> str:
-        """Save the record if `version` is still current, and return the new version. Raises StateConflict otherwise. Version "" creates the record."""
+        """Save the record if `version` is still current, and return the new version. Version "" creates the record.
+
+        Raises StateConflict otherwise, or Rewound if the stored version is an earlier one.
+        """
         body = secret(self._name, "state", pack_state(record))
         try:
             if not version:
@@ -68,10 +71,11 @@ class KubeManagement(PKIStore):
                 patch = {"metadata": metadata, "data": pack_state(record)}
                 stored = await self._client.patch(SECRETS, body["metadata"]["name"], patch, self._namespace)
         except Conflict as error:
-            if error.after_lost_reply:
-                current, now = await self.load_state()
-                if current == record:
-                    return now
+            current, now = await self.load_state()
+            if error.after_lost_reply and current == record:
+                return now
+            if is_earlier(now, version):
+                raise Rewound(f"saving {self._source('state')}: the management cluster was restored to an earlier time") from error
             raise
         except NotFound as error:
             raise StateConflict(f"saving {self._source('state')}: the Secret no longer exists") from error

@@ -9,7 +9,7 @@ from typing import Any
 
 from sealcluster.core.errors import SealError
 from sealcluster.core.ports import Clock
-from sealcluster.kube.client import KubeClient, Object, on_conflict
+from sealcluster.kube.client import KubeClient, Object, is_earlier, on_conflict
 from sealcluster.kube.errors import Conflict, NotFound
 from sealcluster.kube.packed_status import pack, status_in, unpack
 from sealcluster.kube.resources import SEALCLUSTERS
@@ -83,10 +83,7 @@ class StatusWriter:
 
     def seen(self, body: Mapping[str, Any]) -> None:
         """Takes the object from a watch event. If someone else changed the status after our last write, the next `offer` writes ours again."""
-        try:
-            newer = self._version is not None and int(body["metadata"]["resourceVersion"]) > int(self._version)
-        except ValueError:
-            return  # the server's versions are not ordered numbers
+        newer = self._version is not None and is_earlier(self._version, body["metadata"]["resourceVersion"])
         if newer and self._differs(status_in(body)):
             self._written, self._foreign = pack(status_in(body)), True
 
@@ -148,6 +145,8 @@ class StatusWriter:
             if current is None or current["metadata"]["uid"] != self._uid:
                 self.gone = True
                 return
+            if status.get("observedGeneration", 0) > current["metadata"].get("generation", 1):
+                return  # the object was restored to an earlier generation, of which this status says nothing
             if self._ours is not None and self._differs(status_in(current)) and not await self._ours():
                 return
             self._version = current["metadata"]["resourceVersion"]

@@ -143,3 +143,18 @@ def test_a_reconciler_that_crashes_is_logged_once_with_its_traceback(
     assert (crash.getMessage(), crash.cluster) == ("reconciler of tenant/demo crashed", "tenant/demo")
     assert "in validate" in caplog.text
     assert "RuntimeError: a bug" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("generation", "version", "expected"),
+    [
+        pytest.param(5, "100", False, id="the same object again"),
+        pytest.param(6, "1000", False, id="an edit"),
+        pytest.param(5, "99", True, id="an earlier status"),
+        pytest.param(4, "1000", True, id="an earlier spec with a later status"),
+        pytest.param(5, "0f", False, id="a server whose versions are no numbers"),
+    ],
+)
+def test_a_restored_object_is_told_from_a_later_one(generation: int, version: str, expected: bool) -> None:
+    known = {"metadata": {"generation": 5, "resourceVersion": "100"}}
+    assert reconciler.went_back(known, {"metadata": {"generation": generation, "resourceVersion": version}}) is expected

@@ -21,7 +21,10 @@ class Management(Protocol):
         """Return the state record and its version; (None, "") if there is none."""
 
     async def save_state(self, record: StateRecord, version: str) -> str:
-        """Store the state record by compare-and-swap and return the new version. An empty `version` creates it. Raises StateConflict."""
+        """Store the state record by compare-and-swap and return the new version. An empty `version` creates it.
+
+        Raises StateConflict, or Rewound if the store was restored to a time before `version`.
+        """
 
     async def load_pki(self) -> PKI | None:
         """Return the certificate authorities; None if there are none. If some are missing, raises TerminalError PKIMissing with their Secrets."""
