@@ -90,13 +90,16 @@ class Manager:
             if key in self._reconcilers and shard not in self._shards:
                 self._release(key)
             elif shard in more & self._shards:
-                self._reconcile(key, body, inherited=True)
+                self._reconcile(key, body)
         if more and self._argocd is not None:
             self._argocd.remove_orphans()
-        self._stopping = {reconciler for reconciler in self._stopping if not reconciler.stopped}
+        self._forget_stopped()
         return not self._stopping
 
-    def _reconcile(self, key: tuple[str, str], body: Body, *, inherited: bool = False) -> None:
+    def _forget_stopped(self) -> None:
+        self._stopping = {reconciler for reconciler in self._stopping if not reconciler.stopped}
+
+    def _reconcile(self, key: tuple[str, str], body: Body) -> None:
         reconciler = self._reconcilers.get(key)
         if reconciler is not None and (reconciler.uid != body["metadata"]["uid"] or reconciler.done):
             reconciler.stop()
@@ -110,7 +113,6 @@ class Manager:
                 self._durations,
                 self._pace,
                 self._ended,
-                inherited=inherited,
                 inside=key == self.own_cluster,
                 lease=self.lease,
                 removal_approval=self.removal_approval,
@@ -138,16 +140,18 @@ class Manager:
             self._argocd.delete(*key)
 
     def _ended(self, reconciler: Reconciler) -> None:
-        """Replace a reconciler that has found the management cluster restored, or forget an object that it has found gone."""
+        """Replace a reconciler that is outdated, or forget an object that it has found gone."""
         key = (reconciler.namespace, reconciler.name)
         if self._reconcilers.get(key) is not reconciler:
             return
-        if reconciler.rewound:
-            del self._reconcilers[key]
-            body = self._objects[key] = _compact(with_packed_status(reconciler.body))
-            self._reconcile(key, body, inherited=True)
-        else:
+        if not reconciler.outdated:
             self._delete(key, reconciler.uid)
+            return
+        self._forget_stopped()
+        self._release(key)
+        body = self._objects[key] = _compact(with_packed_status(reconciler.body))
+        if shard_of(str(body["metadata"]["uid"])) in self._shards:
+            self._reconcile(key, body)
 
     @property
     def healthy(self) -> bool:

@@ -80,10 +80,9 @@ class Adapters(Protocol):
 
 @dataclass(eq=False, repr=False)
 class Reconciler:
-    """Runs one task for the object with this UID, until the object is gone, it is `rewound`, or `stop` is called.
+    """Runs one task for the object with this UID, until the object is gone, the reconciler is `outdated`, or `stop` is called.
 
     `on_end` is called unless `stop` has ended it.
-    `inherited`: another reconciler has managed it until now. It may have been deleted or restored without our notice, so it is read first.
     `inside`: this operator runs in the cluster. `lease`: the Lease that it renews, for the status.
     `removal_approval`: the removals of hosts that need an approval whatever the spec says.
     """
@@ -96,7 +95,6 @@ class Reconciler:
     pace: Pace
     on_end: Callable[[Reconciler], None]
     _: KW_ONLY
-    inherited: bool = False
     inside: bool = False
     lease: str = ""
     removal_approval: RemovalApproval = RemovalApproval.NEVER
@@ -106,8 +104,8 @@ class Reconciler:
         self.namespace, self.name, self.uid = str(meta["namespace"]), str(meta["name"]), str(meta["uid"])
         self.report: Report | None = None
         """The last report of the engine."""
-        self.rewound = False
-        """True if the management cluster was restored to an earlier time. A new reconciler must then take this one's place."""
+        self.outdated = False
+        """True if what it remembers may not lead to what is stored, as after a restore. A new reconciler must then start from `body`."""
         self._changed = asyncio.Event()
         self._management = KubeManagement(self.client, self.namespace, self.name)
         self._events = EventRecorder(self.client, self.adapters.clock, self.namespace, self.name, self.uid, self.instance)
@@ -123,6 +121,8 @@ class Reconciler:
         """Why no status could be made from the last report."""
         self._fenced = False
         """True from the take-over by another operator until we take the cluster over again."""
+        self._checked_version = ""
+        """The object's version when the record was last found not to be restored."""
         self._purged = False
         """True after all hosts were released and the cluster's records were deleted."""
         cluster = f"{self.namespace}/{self.name}"
@@ -168,16 +168,16 @@ class Reconciler:
         self.on_end(self)
 
     async def _work(self) -> bool:
-        """Reconcile until the object is gone or rewound. Returns True if another operator took the cluster over before."""
+        """Reconcile until the object is gone or this reconciler is outdated. Returns True if another operator took the cluster over before."""
         await self.pace.await_turn()
         writer = StatusWriter(self.client, self.adapters.clock, self.namespace, self.name, self.uid, status_in(self.body), self._is_owner)
         async with writer:
             self._status.writer = writer
             try:
-                while not (writer.gone or self._fenced or self.rewound):
+                while not (writer.gone or self._fenced or self.outdated):
                     self._changed.clear()
                     try:
-                        if self.inherited and not await self._is_current():
+                        if self._engine is None and not await self._is_current():
                             return False
                         await self._reconcile()
                         if not await self._wait():
@@ -186,22 +186,38 @@ class Reconciler:
                         await self._retry_later(Reason(error.reason), error.message)
             finally:
                 await self._stop_engine()
-        return self._fenced and not writer.gone
+        if writer.gone:
+            self.outdated = True  # the next reconciler looks whether another object has taken its place
+        return self._fenced and not self.outdated
 
     async def _is_current(self) -> bool:
-        """Read the object once, and return False if it is gone or rewound. An engine without an object would create the cluster again."""
+        """Read the object once, and return False if it is gone or this reconciler is outdated.
+
+        The watch may not have told us yet. An engine without an object would create the cluster again. With a spec from before a restore,
+        the restored records would seem to have caught up with the hosts.
+        """
         known = self.body
         found = await self.client.find(SEALCLUSTERS, self.name, self.namespace)
-        self.inherited = False
-        if found is None or found["metadata"]["uid"] != self.uid:
+        if found is None:
             return False
-        if self.body is known and went_back(known, found):
-            # With the spec from before the restore, the old records would seem to have caught up with the hosts.
-            self.body, self.rewound = found, True
-        return not self.rewound
+        if is_outdated(known, found, has_engine=self._engine is not None) or await self._is_record_rewound(found):
+            self.outdated = True
+            if self.body is known:  # an event that arrived meanwhile may be newer, and would not come again
+                self.body = found
+        return not self.outdated
+
+    async def _is_record_rewound(self, found: Body) -> bool:
+        """Return True if the stored record was restored. Only a changed object can hide that, so idle clusters cost no request."""
+        version = str(found["metadata"]["resourceVersion"])
+        if version == self._checked_version:
+            return False
+        if await self._management.is_rewound():
+            return True
+        self._checked_version = version
+        return False
 
     async def _wait(self) -> bool:
-        """Wait until the object changes or the engine ends. Returns False if it is gone or rewound, and the watch did not tell us."""
+        """Wait until the object changes or the engine ends. Returns False if a reading finds it gone, or this reconciler outdated."""
         waiter = asyncio.create_task(self._changed.wait())
         tasks: set[asyncio.Task[Any]] = {waiter}
         if self._engine_task is not None:
@@ -298,7 +314,7 @@ class Reconciler:
         log.warning("resuming work on the cluster: nobody has worked on it for %g s", STAND_BY_SECONDS, extra=self._log_fields)
         # It continues from the other one's status.
         self._status = StatusReporter(self.body, self._events, self.adapters.clock, self.durations, self.lease)
-        self._fenced, self.inherited = False, True
+        self._fenced = False
 
     async def _traces(self) -> tuple[str, Any] | None:
         """Read what an operator changes while it works: the state record and the status. None if the API server does not answer."""
@@ -493,7 +509,7 @@ class Reconciler:
             await self._release()
         elif isinstance(error, Rewound):
             log.warning("%s; reading the SealCluster and its records again", error.message, extra=self._log_fields)
-            self.rewound = True
+            self.outdated = True
         elif isinstance(error, Fenced):
             self._superseded(error.message)
         elif isinstance(error, SealError):
@@ -515,6 +531,18 @@ class Reconciler:
                 log.exception("%s", message, extra=self._log_fields)
             self._status_error = message
             self._status.trouble(Reason.INTERNAL_ERROR, message)
+
+
+def is_outdated(known: Body, read: Body, *, has_engine: bool) -> bool:
+    """Return True if a reconciler must not go on with the known object, given the one that was read after it.
+
+    A restored spec that was edited since looks like any later edit. A running engine notices the restore at its next write, but a new one would not.
+    """
+    if read["metadata"]["uid"] != known["metadata"]["uid"]:
+        return True
+    if went_back(known, read):
+        return True
+    return not has_engine and read.get("spec") != known.get("spec")
 
 
 def went_back(known: Body, read: Body) -> bool:

@@ -36,6 +36,8 @@ class KubeManagement(PKIStore):
         super().__init__(client, namespace, name)
         self._missing_finalizer: dict[str, list[str]] = {}
         """Finalizers of the state Secret by resourceVersion, if someone removed ours. The next save adds it again."""
+        self._saved_version = ""
+        """The version of the state Secret after our last write."""
         self.deleting = False
         """True while the SealCluster is being deleted. Only then do copies replace Secrets that are gone."""
         self._read: dict[str, Any] = {}
@@ -73,13 +75,23 @@ class KubeManagement(PKIStore):
         except Conflict as error:
             current, now = await self.load_state()
             if error.after_lost_reply and current == record:
+                self._saved_version = now
                 return now
             if is_earlier(now, version):
                 raise Rewound(f"saving {self._source('state')}: the management cluster was restored to an earlier time") from error
             raise
         except NotFound as error:
             raise StateConflict(f"saving {self._source('state')}: the Secret no longer exists") from error
-        return str(stored["metadata"]["resourceVersion"])
+        self._saved_version = str(stored["metadata"]["resourceVersion"])
+        return self._saved_version
+
+    async def is_rewound(self) -> bool:
+        """Return True if the state Secret has an earlier version than the one that we wrote last."""
+        saved = self._saved_version  # a write during the reading must not count
+        if not saved:
+            return False
+        found = await self._find("state")
+        return found is not None and is_earlier(found["metadata"]["resourceVersion"], saved)
 
     async def save_kubeconfig(self, text: str) -> None:
         """Create or update `<name>-kubeconfig`. Raises TerminalError if the Secret was not created by SealCluster."""

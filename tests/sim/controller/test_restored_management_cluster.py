@@ -39,6 +39,27 @@ async def the_old_spec_is_edited_before_the_watch_is_back(plane, snapshot):
     operator.mend_watch()
 
 
+async def an_engine_starts_before_the_watch_is_back(plane, snapshot, *, edits=()):
+    """A new operator has listed the newest spec just before the outage. With it, the old records would catch up with the hosts."""
+    await plane.processes[-1].stop()
+    operator = plane.start()
+    operator.manager.on_event(None, plane.object())
+    operator.break_watch()
+    plane.kube.down = True
+    await asyncio.sleep(60)
+    plane.restore(snapshot)
+    for policy in edits:
+        plane.submit(BEFORE, deletionPolicy=policy)
+    plane.kube.down = False
+    await asyncio.sleep(60)
+    operator.mend_watch()
+
+
+async def an_engine_starts_after_an_edit_of_the_old_spec(plane, snapshot):
+    """The object has a later generation and version than the operator knows, so only its spec differs."""
+    await an_engine_starts_before_the_watch_is_back(plane, snapshot, edits=["Reset", "Retain"])
+
+
 @pytest.mark.parametrize(
     "restarted",
     [
@@ -52,6 +73,8 @@ async def the_old_spec_is_edited_before_the_watch_is_back(plane, snapshot):
         (GROWN, the_watch_tells),
         (LABELLED, the_operator_writes_before_its_watch_is_back),
         (GROWN, the_old_spec_is_edited_before_the_watch_is_back),
+        (GROWN, an_engine_starts_before_the_watch_is_back),
+        (GROWN, an_engine_starts_after_an_edit_of_the_old_spec),
     ],
     ids=lambda value: getattr(value, "__name__", "edit"),
 )
@@ -89,5 +112,48 @@ def test_a_restored_status_is_corrected_although_the_record_is_the_same():
         plane.restore(snapshot)
         assert plane.ready()
         await plane.until(lambda: not plane.ready(), 120)
+
+    simulate_operator(scenario, BEFORE, ready=True)
+
+
+def test_the_old_record_catches_up_if_the_newest_spec_is_applied_before_the_watch_is_back():
+    """Argo CD does so. The object then shows no trace of the restore, and the next edit would meet the old record."""
+
+    async def scenario(plane):
+        operator, snapshot = plane.processes[-1], plane.snapshot()
+        plane.submit(GROWN)
+        await plane.until(plane.ready, 3600)
+        await asyncio.sleep(900)
+        state = plane.end_state()
+
+        operator.break_watch()
+        plane.restore(snapshot)
+        plane.submit(GROWN)
+        operator.mend_watch()
+        await plane.until(lambda: plane.ready() and plane.end_state() == state, 900)
+
+    simulate_operator(scenario, BEFORE, ready=True)
+
+
+@pytest.mark.parametrize("writes_status", [False, True], ids=["an idle operator", "an operator that writes a status"])
+def test_an_object_that_was_replaced_since_the_snapshot_is_managed_again(writes_status):
+    """The watch brings the older of two objects with one name, which otherwise is a late event."""
+
+    async def scenario(plane):
+        snapshot = plane.snapshot()
+        plane.delete()
+        await plane.until(lambda: plane.object() is None, 600)
+        plane.model.deleting.clear()
+        plane.submit(BEFORE)
+        await plane.until(plane.ready, 600)
+        await asyncio.sleep(900)
+
+        plane.restore(snapshot)
+        if not writes_status:
+            await asyncio.sleep(900)
+        plane.model.network.cut.add("w1")
+        await plane.until(lambda: not plane.ready(), 900)
+        plane.model.network.cut.clear()
+        await plane.until(plane.ready, 900)
 
     simulate_operator(scenario, BEFORE, ready=True)

@@ -62,9 +62,7 @@ def test_the_registrar_follows_the_newest_object_in_any_order_of_events(
     class Reconciler:
         done = False
 
-        def __init__(
-            self, _client: Any, _adapters: Any, _instance: str, body: Mapping[str, Any], *_: Any, inherited: bool, **_how: Any
-        ) -> None:
+        def __init__(self, _client: Any, _adapters: Any, _instance: str, body: Mapping[str, Any], *_: Any, **_how: Any) -> None:
             self.uid, self.created = body["metadata"]["uid"], body["metadata"]["creationTimestamp"]
             running.append(self.uid)
 
@@ -158,3 +156,20 @@ def test_a_reconciler_that_crashes_is_logged_once_with_its_traceback(
 def test_a_restored_object_is_told_from_a_later_one(generation: int, version: str, expected: bool) -> None:
     known = {"metadata": {"generation": 5, "resourceVersion": "100"}}
     assert reconciler.went_back(known, {"metadata": {"generation": generation, "resourceVersion": version}}) is expected
+
+
+@pytest.mark.parametrize(
+    ("metadata", "spec", "has_engine", "expected"),
+    [
+        pytest.param({}, "known", False, False, id="the same object"),
+        pytest.param({"resourceVersion": "101"}, "known", False, False, id="a later status"),
+        pytest.param({"uid": "b"}, "known", True, True, id="another object of the same name"),
+        pytest.param({"resourceVersion": "99"}, "known", True, True, id="an earlier version"),
+        pytest.param({"resourceVersion": "101"}, "other", False, True, id="another spec before an engine starts"),
+        pytest.param({"resourceVersion": "101"}, "other", True, False, id="another spec that the watch will bring to the engine"),
+    ],
+)
+def test_a_reading_shows_whether_a_reconciler_is_outdated(metadata, spec, has_engine, expected):
+    known = {"metadata": {"uid": "a", "generation": 5, "resourceVersion": "100"}, "spec": "known"}
+    read = {"metadata": known["metadata"] | metadata, "spec": spec}
+    assert reconciler.is_outdated(known, read, has_engine=has_engine) is expected
