@@ -73,11 +73,12 @@ class KubeManagement(PKIStore):
                 patch = {"metadata": metadata, "data": pack_state(record)}
                 stored = await self._client.patch(SECRETS, body["metadata"]["name"], patch, self._namespace)
         except Conflict as error:
-            current, now = await self.load_state()
-            if error.after_lost_reply and current == record:
-                self._saved_version = now
-                return now
-            if is_earlier(now, version):
+            if error.after_lost_reply:
+                current, now = await self.load_state()
+                if current == record:
+                    self._saved_version = now
+                    return now
+            if await self._is_stored_before(version):
                 raise Rewound(f"saving {self._source('state')}: the management cluster was restored to an earlier time") from error
             raise
         except NotFound as error:
@@ -87,11 +88,14 @@ class KubeManagement(PKIStore):
 
     async def is_rewound(self) -> bool:
         """Return True if the state Secret has an earlier version than the one that we wrote last."""
-        saved = self._saved_version  # a write during the reading must not count
-        if not saved:
+        return await self._is_stored_before(self._saved_version)
+
+    async def _is_stored_before(self, version: str) -> bool:
+        """Return True if the state Secret has an earlier version than this one. Its content is not read, because it may be damaged."""
+        if not version:
             return False
         found = await self._find("state")
-        return found is not None and is_earlier(found["metadata"]["resourceVersion"], saved)
+        return found is not None and is_earlier(found["metadata"]["resourceVersion"], version)
 
     async def save_kubeconfig(self, text: str) -> None:
         """Create or update `<name>-kubeconfig`. Raises TerminalError if the Secret was not created by SealCluster."""

@@ -145,7 +145,8 @@ class StatusWriter:
             if current is None or current["metadata"]["uid"] != self._uid:
                 self.gone = True
                 return
-            if status.get("observedGeneration", 0) > current["metadata"].get("generation", 1):
+            observed = status.get("observedGeneration")  # the API server refuses a wrong type, and names the field
+            if isinstance(observed, int) and observed > current["metadata"].get("generation", 1):
                 return  # the object was restored to an earlier generation, of which this status says nothing
             if self._ours is not None and self._differs(status_in(current)) and not await self._ours():
                 return
