@@ -51,6 +51,8 @@ def _cut_off(path):
 
 _SUBNET = "net=$(sed -n 's/^FLANNEL_SUBNET=\\(.*\\)\\.1\\/24/\\1/p' /run/flannel/subnet.env)"
 _LEAK = "for n in $(seq 2 254); do [ -e $net.$n ] || { printf '%064x\\r\\neth0' $n >$net.$n; touch -d '1 hour ago' $net.$n; }; done"
+# A test pod that runs meanwhile would free its address afterwards, and one address is enough for the next pod.
+_WITHOUT_TEST_POD = "exec 7>>/run/sealcluster-tests/pod-network.lock && flock 7"
 _BOLT = "/var/lib/containerd/io.containerd.metadata.v1.bolt/meta.db"
 _FLAGS = "/var/lib/kubelet/kubeadm-flags.env"
 FAULTS = {
@@ -85,7 +87,9 @@ FAULTS = {
     "damaged-runc": Fault(_cut_off("/usr/bin/runc"), "a pod cannot start: .*runc", FIVE_MINUTES),
     # Like cilium/cilium#29461.
     "damaged-cni-plugin": Fault(_cut_off("/opt/cni/bin/portmap"), "a pod gets no network: .*portmap", FIVE_MINUTES),
-    "leaked-addresses": Fault(f"{_SUBNET}; cd /var/lib/cni/networks/cbr0 && {_LEAK}", "a pod gets no network: .*no IP addr", FIVE_MINUTES),
+    "leaked-addresses": Fault(
+        f"{_SUBNET}; {_WITHOUT_TEST_POD} && cd /var/lib/cni/networks/cbr0 && {_LEAK}", "a pod gets no network: .*no IP addr", FIVE_MINUTES
+    ),
     # Like kubernetes/kubernetes#70202.
     "missing-subnet-env": Fault("rm /run/flannel/subnet.env", ".*subnet.env"),
     # Like containerd/containerd#11209.
