@@ -72,11 +72,15 @@ class Manager:
             return
         if known is not None and not replaced and went_back(known, body):
             self._release(key)  # its reconciler remembers newer records, and would take the restored spec for an edit
+        self._take(key, body)
+
+    def _take(self, key: tuple[str, str], body: Body) -> None:
+        """Remember this version of the object, and reconcile it if its shard is ours."""
         body = self._objects[key] = _compact(with_packed_status(body))
-        if shard_of(str(meta["uid"])) in self._shards:
+        if shard_of(str(body["metadata"]["uid"])) in self._shards:
             self._reconcile(key, body)
-        elif replaced:
-            self._release(key)  # the old object was ours, the new one is not
+        else:
+            self._release(key)  # it may have replaced an object that was ours
 
     def assign(self, shards: frozenset[int]) -> bool:
         """Work on the SealClusters of these shards only. Returns True if all other work has ended; otherwise, call it again later.
@@ -149,9 +153,7 @@ class Manager:
             return
         self._forget_stopped()
         self._release(key)
-        body = self._objects[key] = _compact(with_packed_status(reconciler.body))
-        if shard_of(str(body["metadata"]["uid"])) in self._shards:
-            self._reconcile(key, body)
+        self._take(key, reconciler.body)
 
     @property
     def healthy(self) -> bool:
