@@ -421,6 +421,12 @@ async def test_three_processes_share_clusters_and_two_take_over_those_of_a_kille
             process.start()
 
         async def even() -> bool:
+            # The start of all engines at once can slow a busy computer's API server so much that an operator ends, as it must.
+            # Kubernetes would restart it. The shares become even only after no operator has come or gone for half a minute.
+            for process in operators:
+                if process.said("was not renewed"):
+                    process.kill()
+                    process.start()
             return await shares() == [20, 20, 20] and await each_has_one_operator()
 
         await eventually(even, "even shares", 180)
