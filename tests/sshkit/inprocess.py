@@ -218,6 +218,7 @@ async def _pump(
 
 def _take_terminal() -> None:
     """Make the standard input the controlling terminal, as sshd does."""
+    signal.signal(signal.SIGHUP, signal.SIG_DFL)  # tests that run under nohup would pass on that they ignore the terminal's end
     fcntl.ioctl(0, termios.TIOCSCTTY, 0)
 
 
