@@ -31,6 +31,7 @@ def assert_followed(model, kube, spec):
     wanted = {host.name: host.internal_ip for host in spec.hosts}
     assert {m.name: m.peer_url for m in kube.etcd.voters()} == {h.name: f"https://{wanted[h.name]}:2380" for h in spec.control_plane()}
     assert {name: node.addresses for name, node in kube.nodes.items()} == {name: {name, address} for name, address in wanted.items()}
+    assert kube.serving == {name: {name, address} for name, address in wanted.items()}, "kubectl logs verifies the kubelet's address"
     assert kube.former_etcd == [], "no data were replaced"
     for name in wanted:
         assert model.machine(name).redirects[1] == {}

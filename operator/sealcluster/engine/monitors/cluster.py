@@ -24,7 +24,7 @@ from sealcluster.engine.monitors.volumes import VolumeMonitor
 from sealcluster.rules.etcd.data_identity import loss_in, nodes_match
 
 NODES_SETTLE = 60.0
-"""Seconds after the last change of the ready nodes during which their kubelets may still ask for certificates."""
+"""Seconds after the last change of the ready nodes or their addresses during which their kubelets may still ask for certificates."""
 REQUEST_CHECK_SECONDS = 300.0
 """Time between checks for renewal requests. A kubelet waits 15 minutes for an answer before it asks again."""
 BLOCKER_CHECK_SECONDS = 120.0
@@ -49,7 +49,7 @@ class ClusterProbes:
         )
         self._undecided: tuple[ServingRequest, ...] = ()
         self._blockers = Polled[dict[str, tuple[str, ...]]]("looking for what would block drains", BLOCKER_CHECK_SECONDS)
-        self._ready_nodes: frozenset[str] = frozenset()
+        self._ready_nodes: dict[str, frozenset[str]] = {}
         self._nodes_changed_at = float("-inf")
 
     def forget(self) -> None:
@@ -124,11 +124,11 @@ class ClusterProbes:
     async def _serving_requests(self, facts: ClusterFacts) -> tuple[ServingRequest, ...]:
         """Return the kubelets' requests for serving certificates, or the last known ones if listing them fails.
 
-        Kubelets ask when they first start, and again months later. So the requests are listed often only while Nodes
-        change.
+        Kubelets ask when they first start, when their addresses change, and again months later. So the requests are
+        listed often only while Nodes change.
         """
         now = monotonic()
-        ready = frozenset(name for name, node in facts.nodes.items() if node.ready)
+        ready = {name: node.addresses for name, node in facts.nodes.items() if node.ready}
         if ready != self._ready_nodes:
             self._ready_nodes = ready
             self._nodes_changed_at = now
