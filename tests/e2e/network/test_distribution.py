@@ -18,6 +18,8 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 SIZE = 96 << 20
 RATE = "16mbit"
 """So slow that the links decide, not the processors that all machines share."""
+REGISTRY_PORTS = (5000, 5003)
+"""Hosts of a built-in image pull over TLS at the second one."""
 
 
 def distribute(here, image, masters, workers=()):
@@ -74,7 +76,8 @@ def test_eight_machines_take_little_longer_than_one(site, fault):
 
 
 def sent_by_the_registry(machine):
-    return int(machine.exec("iptables -t raw -L OUTPUT 1 -n -v -x").stdout.split()[1])
+    counters = (machine.exec(f"iptables -t raw -L OUTPUT {rule} -n -v -x").stdout for rule, _ in enumerate(REGISTRY_PORTS, 1))
+    return sum(int(line.split()[1]) for line in counters)
 
 
 @pytest.mark.parametrize(
@@ -84,7 +87,8 @@ def test_five_new_workers_get_files_and_container_images_from_one_another(site, 
     images, workers = (rootfs, "lab-cni:v1"), [f"m{n}" for n in range(2, 7)]
     here = site(6, images=images)
     first = here.lab.machines["m1"]
-    first.exec("iptables -t raw -A OUTPUT -o eth0 -p tcp --sport 5000")
+    for port in REGISTRY_PORTS:
+        first.exec(f"iptables -t raw -A OUTPUT -o eth0 -p tcp --sport {port}")
     if running:
         here.apply(here.document(["m1"], images=images))
     here.apply(here.document(["m1"], workers, images=images))
