@@ -12,7 +12,7 @@ import sealcluster
 from labkit.built_in import assert_pods_connected, mirror_of
 from labkit.cluster import Cluster
 from labkit.manifests import ROOT
-from labkit.product import LAB_KUBEADM, journal
+from labkit.product import LAB_KUBEADM, journal, wait_for_copies
 from labkit.recipes import recipe_files
 from sealab.machines.systems import SUDO_USER
 from sealab.mirror import FLANNEL
@@ -135,9 +135,11 @@ def test_the_operator_creates_a_cluster_and_a_newer_one_adds_only_a_host(managed
         assert kubelets(cluster) == {version}
         assert_pods_connected(cluster, BOTH)
 
+        wait_for_copies(machines, ["m1"])
         here.operator.kill()
         before = {name: (journal(machines[name]), condition_of(machines[name])) for name in BOTH}
         shutil.rmtree(here.operator.settings["SEALCLUSTER_STORE"])
+        machines["m1"].exec("rm -r /var/lib/sealcluster/store/*")  # otherwise the operator would take the image from this cache
         here.operator.settings["PYTHONPATH"] = str(with_a_newer_recipe(tmp_path / "newer"))
         asked = len(mirror.requests())
         here.operator.start()
