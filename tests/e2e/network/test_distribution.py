@@ -10,6 +10,7 @@ import yaml
 from labkit.cleanliness import assert_clean, picture
 from labkit.cluster import Cluster
 from labkit.product import wait_for
+from labkit.registry_logins import PULL_PORT, PUSH_PORT
 from labkit.tinyimage import add_tiny
 from sealab.versions import KUBERNETES
 
@@ -18,7 +19,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 SIZE = 96 << 20
 RATE = "16mbit"
 """So slow that the links decide, not the processors that all machines share."""
-REGISTRY_PORTS = (5000, 5003)
+REGISTRY_PORTS = (PUSH_PORT, PULL_PORT)
 """Hosts of a built-in image pull over TLS at the second one."""
 
 
