@@ -444,7 +444,8 @@ async def test_three_processes_share_clusters_and_two_take_over_those_of_a_kille
 
         await eventually(halves, "the shards without a cluster to be taken too")
         for process in operators[1:]:
-            assert not process.said("now manages this cluster"), "two operators worked on one cluster"
+            log_of_all_starts = process.log.read_text(errors="replace")
+            assert "now manages this cluster" not in log_of_all_starts, "two operators worked on one cluster"
     finally:
         for process in operators:
             process.kill()
