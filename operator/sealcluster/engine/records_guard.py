@@ -22,6 +22,7 @@ from sealcluster.engine.key_reader import TIMEOUT, KeyReader
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.take_over import without_superseded_work
 from sealcluster.rules import generations, missing_data, running_spec, waits
+from sealcluster.rules.unrecorded_cluster import hold_for_unrecorded_cluster
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -46,7 +47,7 @@ class RecordsGuard:
         state = view.state
         may_exist = has_existed(state) or view.deleting
         if not may_exist:
-            return self._set_hold(view, None)
+            return self._set_hold(view, hold_for_unrecorded_cluster(view))
         if await self._keys.read(view):
             return True
         newer = [generation for generation in generations.seen_by_hosts(view) if not state.knows(generation)]

@@ -14,7 +14,7 @@ from sealcluster.core import paths
 from sealcluster.core.activities import Activity
 from sealcluster.core.errors import TransientError
 from sealcluster.core.host_view import HostView
-from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, RESET_JOB
+from sealcluster.core.journal_steps import INIT_JOB, RESET_JOB
 from sealcluster.core.ops import Job, KubeadmInit, KubeadmReset
 from sealcluster.core.permits import CLUSTER_WORK, Input
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
@@ -29,13 +29,13 @@ from sealcluster.rules.certificates import certificates_ready
 from sealcluster.rules.creation_flags import with_flags_of_init
 from sealcluster.rules.dns_patch import dns_patch_for_init
 from sealcluster.rules.etcd.versions import image_of_new_member
-from sealcluster.rules.host_removal import ours
 from sealcluster.rules.hosts_file import hosts_file_written
 from sealcluster.rules.init_control_plane import init_digest, rootfs_digests, static_files
 from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs
 from sealcluster.rules.kubelet_settings import kubelet_patches, patched_node_inputs
 from sealcluster.rules.names import running_job
 from sealcluster.rules.pull_container_images import pulled_or_failed
+from sealcluster.rules.unrecorded_cluster import unrecorded_cluster_problem
 
 KUBEADM_INIT = ActionType("init", "initialise the control plane", Stops.NOTHING)
 RECORD = ActionType("record", "record the new cluster", Stops.NOTHING)
@@ -232,23 +232,7 @@ def _existing_cluster(view: ClusterView) -> Problem | None:
     for host in view.hosts.values():
         if view.belongs_to_lost_control_plane(host):
             return _not_lost_problem(host)
-    if view.state.rebuild:  # workers outlive a control plane
-        return None
-    for host in view.hosts.values():
-        if ours(view, host) and _has_unrecorded_cluster(view, host):
-            return _old_record_problem(view, host)
-    return None
-
-
-def _has_unrecorded_cluster(view: ClusterView, host: HostView) -> bool:
-    """Return whether the host has joined, or has run a `kubeadm init` that the state record does not know."""
-    if host.done(JOIN_JOB):
-        return True
-    entry = host.last_run(INIT_JOB)
-    if entry is None or entry.state not in ("started", "done"):
-        return False
-    recorded = {init_digest(view.state.cluster_id, attempt) for attempt in range(view.state.init.attempt + 1)}
-    return entry.digest not in recorded
+    return unrecorded_cluster_problem(view)
 
 
 def _not_lost_problem(host: HostView) -> Problem:
@@ -259,18 +243,6 @@ def _not_lost_problem(host: HostView) -> Problem:
         host.name,
         InitControlPlane.name,
         "if only the records were lost, use `sealcluster recover` without --rebuild; otherwise reinstall this host first",
-        cluster=True,
-    )
-
-
-def _old_record_problem(view: ClusterView, host: HostView) -> Problem:
-    """Return the problem of a state record that is older than the cluster on this host."""
-    return Problem(
-        Reason.STATE_UNREADABLE,
-        f"{host.name} is already part of this cluster, but the state record {view.name}-state does not say so: the record is older than the cluster",
-        host.name,
-        InitControlPlane.name,
-        "restore the newest backup of the state record; until then nothing is changed on any host",
         cluster=True,
     )
 

@@ -4,12 +4,13 @@ import asyncio
 
 import pytest
 
-from sealcluster.api import ROTATE_ENCRYPTION_KEY_ANNOTATION
+from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION
 from sealcluster.pki.encryption import key_names
 from sim.planes import simulate_operator
 from sim.simulate import cluster, simulate
 from simulator import specs
 from simulator.management_plane import NAMESPACE
+from simulator.status_contract import condition
 
 
 @pytest.mark.parametrize("names", [("m1", "w1"), ("m1", "m2", "m3")], ids=["one master", "three masters"])
@@ -40,6 +41,48 @@ def test_a_record_from_before_init_is_no_reason_to_init_again(names):
         return next(r for r in reversed(records) if r.init.initialized)
 
     simulate(cluster(*names), scenario)
+
+
+@pytest.mark.parametrize(
+    ("spec", "is_due", "reason"),
+    [
+        (specs.spec(1, 1), lambda record: not record.pki_created, "StateUnreadable"),
+        (specs.spec(1, 0), lambda record: not record.pki_created, "StateUnreadable"),
+        (specs.spec(1, 0), lambda record: record.init.attempt, "PKIInvalid"),
+    ],
+    ids=["before the CAs", "before the CAs of a single host", "during kubeadm init of a single host"],
+)
+def test_records_from_the_creation_change_no_host_of_the_running_cluster(spec, is_due, reason):
+    """The whole management cluster is restored, with its Secrets. The cluster has got other CAs since."""
+
+    def files(plane):
+        return {name: dict(machine.files.entries) for name, machine in plane.model.machines.items()}
+
+    async def tell(plane):
+        await plane.until(lambda: plane.record() and is_due(plane.record()), 600)
+        old = plane.snapshot()
+        await plane.until(plane.ready, 3600)
+        plane.annotate(**{ROTATE_AUTHORITIES_ANNOTATION: "1"})
+        await plane.until(lambda: condition(plane.object(), "Ready") == ("False", "AwaitingApproval"), 1800)
+        plane.annotate(**{RETIRE_AUTHORITIES_ANNOTATION: "1"})
+        await plane.until(plane.ready, 1800)
+        await plane.processes[-1].kill()
+        newest, before, jobs = plane.snapshot(), files(plane), set(plane.model.ledger.starts)
+
+        plane.restore(old)
+        plane.start()
+        await asyncio.sleep(600)
+        assert set(plane.model.ledger.starts) == jobs
+        assert files(plane) == before
+        assert condition(plane.object(), "Stalled") == ("True", reason)
+
+        await plane.processes[-1].kill()
+        plane.restore(newest)
+        plane.start()
+        await asyncio.sleep(60)
+        assert plane.ready()
+
+    simulate_operator(tell, spec)
 
 
 def test_secrets_from_before_a_new_encryption_key_do_not_destroy_it():
