@@ -96,6 +96,9 @@ class ReadOnlyManagement:
     async def save_evidence(self, entries: tuple[Evidence, ...]) -> None:
         raise _read_only("evidence")
 
+    async def confirm_deletion(self) -> None:
+        """Does nothing."""
+
     async def purge(self) -> None:
         raise _read_only("the records")
 

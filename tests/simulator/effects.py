@@ -257,6 +257,9 @@ class CountedManagement:
         """Not counted: nothing depends on this record."""
         await self._effects.read(lambda: self._inner.save_evidence(entries))
 
+    async def confirm_deletion(self) -> None:
+        await self._effects.read(self._inner.confirm_deletion)
+
     async def purge(self) -> None:
         await self._effects.change("management: purge", self._inner.purge)
 

@@ -167,6 +167,9 @@ class FakeManagement:
         await self._call()
         self.evidence = evidence.dumps(entries)
 
+    async def confirm_deletion(self) -> None:
+        """Do nothing: these records hold no SealCluster."""
+
     async def purge(self) -> None:
         """Delete all records of the cluster, but no user's object."""
         await self._call()

@@ -120,7 +120,7 @@ class Process:
         await self.kill()
 
     def break_watch(self) -> None:
-        """The watch hangs: no events arrive until `mend_watch`."""
+        """The watch hangs: no events arrive until `mend_watch`, or until the manager asks for a list."""
         self._broken.set()
         self._mended.clear()
 
@@ -137,8 +137,17 @@ class Process:
             for report in self.manager.reports():
                 checks[report.view.namespace, report.view.name].check(report)
 
+    async def _restart_watch_on_request(self) -> None:
+        while True:
+            await self.manager.needs_list.wait()
+            self.break_watch()
+            await asyncio.sleep(RELIST)
+            self.manager.needs_list.clear()
+            self.mend_watch()
+
     async def _run(self) -> None:
         self._tasks.add(asyncio.create_task(self._check_waits(), name=f"{self.name}: waits"))
+        self._tasks.add(asyncio.create_task(self._restart_watch_on_request(), name=f"{self.name}: restarts"))
         while True:
             with contextlib.suppress(SealError, StatusError):
                 stream = asyncio.create_task(self._list_and_watch())

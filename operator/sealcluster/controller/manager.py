@@ -16,7 +16,7 @@ from sealcluster.controller.reconciler import Adapters, Reconciler, went_back
 from sealcluster.controller.sharing import ALL_SHARDS, shard_of
 from sealcluster.engine import Report
 from sealcluster.engine.polling import Pace
-from sealcluster.kube.client import KubeClient
+from sealcluster.kube.client import KubeClient, is_earlier
 from sealcluster.kube.packed_status import with_packed_status
 
 
@@ -38,6 +38,8 @@ class Manager:
     def __post_init__(self) -> None:
         self.lease = ""
         """The Lease that this operator renews, as NAMESPACE/NAME; empty if there is none. Set it before the first event."""
+        self.needs_list = asyncio.Event()
+        """Set when the watch has missed a change. Whoever delivers the events clears it, and lists all SealClusters again."""
         self._durations = PhaseDurations()
         self._pace = Pace()
         self._shards = ALL_SHARDS
@@ -71,6 +73,9 @@ class Manager:
         if known is not None and replaced and _created(known) > _created(body):
             return
         if known is not None and not replaced and went_back(known, body):
+            is_late_event = event_type is not None and is_earlier(meta["resourceVersion"], known["metadata"]["resourceVersion"])
+            if is_late_event:  # a reading was ahead of the watch; only a list can bring a restored version
+                return
             self._release(key)  # its reconciler remembers newer records, and would take the restored spec for an edit
         self._take(key, body)
 
@@ -117,6 +122,7 @@ class Manager:
                 self._durations,
                 self._pace,
                 self._ended,
+                self.needs_list.set,
                 inside=key == self.own_cluster,
                 lease=self.lease,
                 removal_approval=self.removal_approval,

@@ -82,7 +82,7 @@ class Adapters(Protocol):
 class Reconciler:
     """Runs one task for the object with this UID, until the object is gone, the reconciler is `outdated`, or `stop` is called.
 
-    `on_end` is called unless `stop` has ended it.
+    `on_end` is called unless `stop` has ended it. `on_missed_event` is called when a reading finds a change that the watch has not told of.
     `inside`: this operator runs in the cluster. `lease`: the Lease that it renews, for the status.
     `removal_approval`: the removals of hosts that need an approval whatever the spec says.
     """
@@ -94,6 +94,7 @@ class Reconciler:
     durations: PhaseDurations
     pace: Pace
     on_end: Callable[[Reconciler], None]
+    on_missed_event: Callable[[], None]
     _: KW_ONLY
     inside: bool = False
     lease: str = ""
@@ -227,6 +228,8 @@ class Reconciler:
                 try:
                     if not await self._is_current():
                         return False
+                    if self._checked_version != self.body["metadata"]["resourceVersion"]:
+                        self.on_missed_event()
                 except TransientError as error:
                     log.info("%s; the object is looked for again later", error.message, extra=self._log_fields)
         finally:
@@ -240,6 +243,7 @@ class Reconciler:
         generation = int(meta.get("generation", 1))
         self._status.seen(generation, deleting=bool(meta.get("deletionTimestamp")))
         self._management.deleting = bool(meta.get("deletionTimestamp"))
+        self._management.generation = generation
         if self._purged:
             await self._release()  # the API server did not accept it the first time
             return
@@ -548,6 +552,8 @@ def is_outdated(known: Body, read: Body, *, has_engine: bool) -> bool:
 def went_back(known: Body, read: Body) -> bool:
     """Return True if an object that was read after the known one is an earlier version of it, or was edited from one."""
     before, after = known["metadata"], read["metadata"]
+    if before.get("deletionTimestamp") and not after.get("deletionTimestamp"):
+        return True
     if int(after.get("generation", 1)) < int(before.get("generation", 1)):
         return True
     return is_earlier(after.get("resourceVersion", ""), before.get("resourceVersion", ""))

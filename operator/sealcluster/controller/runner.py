@@ -158,7 +158,12 @@ class Operator:
             self._source = EventSource(self._manager.on_event, transport, self._settings.namespaces)
             self._source.start()
             log.info("watching %s", ", ".join(self._settings.namespaces) or "all namespaces")
-            await first_of(stop.wait(), self._source.ended.wait())
+            await first_of(stop.wait(), self._source.ended.wait(), self._manager.needs_list.wait())
+            if self._manager.needs_list.is_set() and not stop.is_set():
+                # After a restore of etcd, kopf may wait for ever for the events that follow a revision in the future.
+                log.warning("the watch has missed a change")
+                await self._source.stop(self._settings.exit_seconds)
+                self._manager.needs_list.clear()
             if not stop.is_set():
                 log.warning("the watch ended; restarting it in %g s. Running actions continue", RESTART_SECONDS)
                 await first_of(stop.wait(), asyncio.sleep(RESTART_SECONDS))

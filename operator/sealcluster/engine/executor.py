@@ -27,7 +27,7 @@ from sealcluster.core.ports import PKI, Backups, FactsQuery, Fence, Management, 
 from sealcluster.core.ports.power import BmcTarget, Power, System
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
-from sealcluster.engine.async_utils import monotonic
+from sealcluster.engine.async_utils import Coalesced, monotonic
 from sealcluster.engine.bmc_access import bmc_target
 from sealcluster.engine.observations import ReturnedFacts
 from sealcluster.engine.observer import Observer
@@ -71,6 +71,7 @@ class Executor:
         self._pieces: dict[str, Pieces] = {}
         self._sending: WeakValueDictionary[tuple[str, str], asyncio.Lock] = WeakValueDictionary()
         self._hashing = asyncio.Lock()
+        self._confirm_deletion = Coalesced(management.confirm_deletion)
         self._plan: ClusterView | None = None
         self._action: Action | None = None
         self._fenced_hosts: set[str] = set()
@@ -313,6 +314,9 @@ class Executor:
         return await observer.refused_logins.unless_refused(bmc, call, cuts=cuts)
 
     # --- the management plane and the new cluster ----------------------------------------------------------------
+    async def confirm_deletion(self) -> None:
+        await self._confirm_deletion()
+
     async def create_pki(self, pki: PKI) -> None:
         """Store new certificate authorities, then record that they exist."""
         await self._management.create_pki(pki)

@@ -18,7 +18,7 @@ from sealcluster.kube.client import KubeClient, is_earlier
 from sealcluster.kube.errors import Conflict, NotFound
 from sealcluster.kube.pki_store import STAGED, SUFFIXES, PKIStore
 from sealcluster.kube.records import CAPI_TYPE, FINALIZER, is_ours, pack_state, secret, unpack_copies, unpack_state
-from sealcluster.kube.resources import CONFIGMAPS, SECRETS, Resource
+from sealcluster.kube.resources import CONFIGMAPS, SEALCLUSTERS, SECRETS, Resource
 
 KUBECONFIG_KEY = "value"
 EVIDENCE_KEY = "evidence.json"
@@ -40,6 +40,8 @@ class KubeManagement(PKIStore):
         """The version of the state Secret after our last write."""
         self.deleting = False
         """True while the SealCluster is being deleted. Only then do copies replace Secrets that are gone."""
+        self.generation = 0
+        """The generation of the SealCluster on which the operator works; 0 for the command line."""
         self._read: dict[str, Any] = {}
         """The user's Secrets as they were read last, by name."""
         self._copies: dict[str, Any] | None = None
@@ -60,7 +62,7 @@ class KubeManagement(PKIStore):
     async def save_state(self, record: StateRecord, version: str) -> str:
         """Save the record if `version` is still current, and return the new version. Version "" creates the record.
 
-        Raises StateConflict otherwise, or Rewound if the stored version is an earlier one.
+        Raises StateConflict otherwise, or Rewound if the management cluster was restored.
         """
         body = secret(self._name, "state", pack_state(record))
         try:
@@ -78,7 +80,8 @@ class KubeManagement(PKIStore):
                 if current == record:
                     self._saved_version = now
                     return now
-            if await self._is_stored_before(version):
+            # Somebody else may have written the Secret since a restore, which its version then does not show.
+            if await self._is_stored_before(version) or await self._is_object_restored():
                 raise Rewound(f"saving {self._source('state')}: the management cluster was restored to an earlier time") from error
             raise
         except NotFound as error:
@@ -96,6 +99,16 @@ class KubeManagement(PKIStore):
             return False
         found = await self._find("state")
         return found is not None and is_earlier(found["metadata"]["resourceVersion"], version)
+
+    async def _is_object_restored(self) -> bool:
+        """Read the SealCluster, and return True if it is gone, or earlier than the one on which the operator works."""
+        if not self.generation:
+            return False
+        found = await self._client.find(SEALCLUSTERS, self._name, self._namespace)
+        if found is None:
+            return True
+        is_deletion_withdrawn = self.deleting and not found["metadata"].get("deletionTimestamp")
+        return is_deletion_withdrawn or int(found["metadata"].get("generation", 1)) < self.generation
 
     async def save_kubeconfig(self, text: str) -> None:
         """Create or update `<name>-kubeconfig`. Raises TerminalError if the Secret was not created by SealCluster."""
@@ -192,11 +205,17 @@ class KubeManagement(PKIStore):
         """Create or update `<name>-preflight`. Raises TerminalError if the Secret was not created by SealCluster."""
         await self._publish("preflight", {PREFLIGHT_KEY: text}, "Opaque")
 
+    async def confirm_deletion(self) -> None:
+        """Read the SealCluster, and raise Rewound if its deletion has been withdrawn. Only a restore of etcd does that."""
+        if await self._is_object_restored():
+            raise Rewound(f"deleting {self._namespace}/{self._name}: the management cluster no longer has a SealCluster that asks for it")
+
     async def purge(self) -> None:
         """Remove preflight report, evidence, kubeconfig, PKI and, last, the state record. The next purge completes an interrupted one.
 
         Secrets that we did not create (a CA provided by the user) only lose our finalizer.
         """
+        await self.confirm_deletion()
         for suffix in ("preflight", "evidence", "kubeconfig", COPIES, *reversed(SUFFIXES), STAGED, "state"):
             await self._remove(suffix)
 

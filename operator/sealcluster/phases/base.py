@@ -57,6 +57,9 @@ class Executor(Protocol):
     async def update_state(self, change: Callable[[StateRecord], StateRecord]) -> StateRecord:
         """Change the state record by compare-and-swap, under our fencing number."""
 
+    async def confirm_deletion(self) -> None:
+        """Raise Rewound if the cluster's deletion is no longer asked for."""
+
     async def create_pki(self, pki: PKI) -> None:
         """Store new certificate authorities, once."""
 

@@ -51,6 +51,7 @@ class Recorder(Manager):
         self.gone: list[str] = []
         self.shards = frozenset[int]()
         self.closed = False
+        self.needs_list = asyncio.Event()
 
     def assign(self, shards: frozenset[int]) -> bool:
         self.shards = shards
@@ -249,6 +250,21 @@ async def test_a_kind_that_was_removed_and_installed_again_is_watched_again(
         wanted = body()
         await client.create(SEALCLUSTERS, wanted, "default")
         await recorder.saw(wanted["metadata"]["name"])
+
+
+async def test_all_objects_are_listed_again_when_the_watch_has_missed_a_change(
+    plane: Plane, client: KubeClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("sealcluster.controller.runner.RESTART_SECONDS", 0.1)
+    wanted = body()
+    await client.create(SEALCLUSTERS, wanted, "default")
+    async with operator(plane) as (recorder, running):
+        await recorder.saw(wanted["metadata"]["name"])
+        recorder.seen.clear()
+        recorder.needs_list.set()
+        await recorder.saw(wanted["metadata"]["name"])
+        assert not recorder.needs_list.is_set()
+        await eventually(lambda: ready(running), "readiness")
 
 
 # --- an API server that does not answer the end of TLS ---------------------------------------------------------------

@@ -7,6 +7,7 @@ import pytest
 from sealcluster.api import Reason
 from sim.planes import simulate_operator
 from simulator import specs
+from simulator.management_plane import NAMESPACE
 from simulator.status_contract import condition
 
 BEFORE = specs.spec(1, 1)
@@ -27,6 +28,24 @@ async def the_operator_writes_before_its_watch_is_back(plane, snapshot):
     await plane.until(lambda: plane.record() != restored, 600)
     await asyncio.sleep(10)
     operator.mend_watch()
+
+
+async def somebody_else_writes_the_state_secret_first(plane, snapshot):
+    """A backup tool may annotate it. Its version is then later than the one that the operator knows."""
+    operator, store, key = plane.processes[-1], plane.kube.store, ("secrets", NAMESPACE, "demo-state")
+    operator.break_watch()
+    plane.restore(snapshot)
+    secret = store.get(key)
+    secret["metadata"]["annotations"] = {"example.com/backup": "1"}
+    store.update(store.kinds["secrets"], key, secret)
+    await asyncio.sleep(200)
+    operator.mend_watch()
+
+
+async def the_watch_stays_silent(plane, snapshot):
+    """It does so after a restore without --bump-revision."""
+    plane.processes[-1].break_watch()
+    plane.restore(snapshot)
 
 
 async def the_old_spec_is_edited_before_the_watch_is_back(plane, snapshot):
@@ -72,6 +91,8 @@ async def an_engine_starts_after_an_edit_of_the_old_spec(plane, snapshot):
     [
         (GROWN, the_watch_tells),
         (LABELLED, the_operator_writes_before_its_watch_is_back),
+        (LABELLED, somebody_else_writes_the_state_secret_first),
+        (GROWN, the_watch_stays_silent),
         (GROWN, the_old_spec_is_edited_before_the_watch_is_back),
         (GROWN, an_engine_starts_before_the_watch_is_back),
         (GROWN, an_engine_starts_after_an_edit_of_the_old_spec),
@@ -96,6 +117,47 @@ def test_the_restored_spec_is_held_until_the_newest_one_is_applied(newest, resto
         plane.submit(newest)
         await plane.until(plane.ready, 600)
         assert plane.end_state() == state
+
+    simulate_operator(scenario, BEFORE, ready=True)
+
+
+@pytest.mark.parametrize("edits", [0, 2], ids=["as restored", "edited since"])
+@pytest.mark.parametrize("last_host", ["w1", "m1"])
+def test_a_restore_ends_a_reset_although_the_watch_is_late(last_host, edits):
+    """The restore comes while a host is cleaned. No further host is, and the restored records stay."""
+
+    async def scenario(plane):
+        operator, snapshot, records = plane.processes[-1], plane.snapshot(), plane.secrets()
+        cluster_id = plane.record().cluster_id
+        plane.delete()
+        await plane.until(lambda: any(key[0].startswith(last_host) and key[1] == "clean" for key in plane.model.ledger.starts), 120)
+        operator.break_watch()
+        plane.restore(snapshot)
+        for spec in (LABELLED, BEFORE)[:edits]:
+            plane.submit(spec, deletionPolicy="Reset")
+        await asyncio.sleep(60)
+        operator.mend_watch()
+        await asyncio.sleep(700)
+        assert plane.record().cluster_id == cluster_id
+        assert plane.secrets() == records
+        assert (plane.model.machine("m1").owner is None) == (last_host == "m1")
+
+    simulate_operator(scenario, BEFORE, ready=True, deletionPolicy="Reset")
+
+
+def test_a_slow_watch_is_not_taken_for_a_restore():
+    """Each engine that starts raises the fencing number."""
+
+    async def scenario(plane):
+        await plane.processes[-1].stop()
+        fence = plane.record().fence
+        plane.start().lag = 3
+        await asyncio.sleep(0.03)  # it has listed the object, and not yet read it
+        plane.annotate(note="1")
+        plane.submit(LABELLED)
+        await asyncio.sleep(300)
+        assert plane.ready()
+        assert plane.record().fence == fence + 1
 
     simulate_operator(scenario, BEFORE, ready=True)
 

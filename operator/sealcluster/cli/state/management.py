@@ -177,6 +177,9 @@ class LocalManagement:
     async def save_evidence(self, entries: tuple[Evidence, ...]) -> None:
         await self._thread(private_files.write, self.directory / EVIDENCE, evidence.dumps(entries).encode())
 
+    async def confirm_deletion(self) -> None:
+        """Does nothing: the command asks for the deletion, and not the directory."""
+
     @_in_thread
     def purge(self) -> None:
         """Deletes the kubeconfig, the certificate authorities and, last, the state record. The user's Secrets and ConfigMaps stay."""
