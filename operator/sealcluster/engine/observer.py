@@ -116,6 +116,13 @@ class Observer(Knowledge):
         """Log out of the hosts that neither belong to the cluster nor will, so that no root shell of ours stays there."""
         self.disconnect(keep=self.state.inventory if self.desired.deleting else self.names())
 
+    def _has_left_for_good(self, name: str) -> bool:
+        """Return True for a host that a deletion has released. A deletion may wait for days, and must not keep logging in there."""
+        if not self.desired.deleting or name in self.state.inventory:
+            return False
+        facts = self.facts.get(name)
+        return facts is not None and (facts.owner is None or facts.owner.cluster_id != self.state.cluster_id)
+
     def disconnect(self, keep: Iterable[str] = ()) -> None:
         """Log out of all hosts but those in `keep`. That happens only once, because another cluster may use the connection next."""
         for name in self._contacted.difference(keep):
@@ -169,7 +176,10 @@ class Observer(Knowledge):
         try:
             async with asyncio.TaskGroup() as group:
                 for name in names:
-                    group.create_task(self.observe(name, returned.get(name) if returned else None))
+                    if self._has_left_for_good(name):
+                        self.observations[name].observed_at = monotonic()  # it would be due again at once
+                    else:
+                        group.create_task(self.observe(name, returned.get(name) if returned else None))
         except ExceptionGroup as errors:
             raise decisive_error(errors) from errors
         if self.first_keys.has_unrecorded:

@@ -11,6 +11,7 @@ from sealcluster.status.conditions import timestamp
 from sim.planes import CRD, simulate_operator
 from simulator import clock, specs
 from simulator.management_plane import NAMESPACE, PLURAL, Plane
+from simulator.model.host import ModelHost
 from simulator.status_contract import condition
 
 SECRETS = f"/api/v1/namespaces/{NAMESPACE}/secrets"
@@ -226,6 +227,21 @@ def test_the_operator_stays_logged_in_only_to_the_hosts_that_it_manages(policy):
         assert plane.model.ledger.logged_in == set()
 
     simulate_operator(tell, specs.spec(1, 2), ready=True)
+
+
+def test_a_deletion_that_waits_for_one_host_does_not_log_in_to_the_released_ones(monkeypatch):
+    async def tell(plane):
+        plane.model.network.cut.add("w2")
+        plane.delete()
+        await plane.until(lambda: plane.record().inventory.keys() == {"w2"}, 600)
+        observed, facts = set(), ModelHost.facts
+        monkeypatch.setattr(ModelHost, "facts", lambda host, query: observed.add(host.target.name) or facts(host, query))
+        await asyncio.sleep(600)
+        assert observed == {"w2"}
+        plane.model.network.cut.clear()
+        await plane.until(lambda: plane.object() is None, 600)
+
+    simulate_operator(tell, specs.spec(1, 2), ready=True, deletionPolicy="Reset")
 
 
 def test_a_retained_cluster_is_taken_up_by_the_same_object_made_again_while_nobody_watched():
