@@ -83,6 +83,8 @@ class Knowledge:
     """See `ObservedCluster`."""
     troubled_at: float = float("-inf")
     """Monotonic time at which the API was last unreadable, or many hosts failed together."""
+    kubelet_failed_at: float = float("-inf")
+    """Monotonic time at which an API server last failed to reach a kubelet."""
     refused_logins: RefusedLogins = field(default_factory=RefusedLogins)
     reader: LearningReader = field(init=False)
     secrets: SecretCache = field(init=False)

@@ -186,6 +186,23 @@ def test_lost_keys_are_reported_and_no_host_joins_the_control_plane_without_them
     told(scenario)
 
 
+def test_a_kubelet_that_has_lost_its_certificate_gets_one_before_anybody_is_told():
+    """Its Node stays Ready, and keeps its addresses."""
+
+    async def scenario():
+        sim = Simulation(1, specs.spec(1, 1))
+        sim.start()
+        await sim.until(scenarios.ready, scenarios.PATIENCE)
+        await asyncio.sleep(420)  # the CSRs are listed seldom by now, and the next time is far
+        del kube(sim).serving["w1"]
+        kube(sim).request_serving_certificate("w1", kube(sim).nodes["w1"].addresses)
+        report = await sim.until(lambda report: report.problems or "w1" in kube(sim).serving, 120)
+        assert report.problems == ()
+        return sim
+
+    told(scenario)
+
+
 def test_a_renewal_is_approved_before_the_kubelet_gives_up():
     async def scenario():
         sim = Simulation(1, specs.spec(1, 1))

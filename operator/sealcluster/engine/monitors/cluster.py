@@ -124,8 +124,8 @@ class ClusterProbes:
     async def _serving_requests(self, facts: ClusterFacts) -> tuple[ServingRequest, ...]:
         """Return the kubelets' requests for serving certificates, or the last known ones if listing them fails.
 
-        Kubelets ask when they first start, when their addresses change, and again months later. So the requests are
-        listed often only while Nodes change.
+        Kubelets ask when they first start, when their addresses change, when they have lost their certificate, and again
+        months later. So the requests are listed often only while Nodes change or a kubelet is not reached.
         """
         now = monotonic()
         ready = {name: node.addresses for name, node in facts.nodes.items() if node.ready}
@@ -133,7 +133,8 @@ class ClusterProbes:
             self._ready_nodes = ready
             self._nodes_changed_at = now
         nodes_are_changing = len(ready) < len(facts.nodes) or now - self._nodes_changed_at < NODES_SETTLE
-        if nodes_are_changing or self._undecided:
+        may_lack_certificate = now - self._known.kubelet_failed_at < NODES_SETTLE
+        if nodes_are_changing or may_lack_certificate or self._undecided:
             self._requests.expire()
         found = await self._requests.get(lambda: self._known.workload().serving_requests())
         if found is not UNKNOWN:

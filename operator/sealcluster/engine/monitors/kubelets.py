@@ -94,6 +94,7 @@ class KubeletMonitor:
         if not error:
             self._kubelets[name] = _Kubelet(kubelet.turn + 1, kubelet.tested_at)
             return True
+        self._known.kubelet_failed_at = monotonic()
         if kubelet.failing_since is None:
             kubelet.failing_since = kubelet.tested_at
         if monotonic() - kubelet.failing_since >= patience:
