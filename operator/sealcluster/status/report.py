@@ -440,7 +440,7 @@ def _details(
 
 
 def _too_early_to_judge(view: ClusterView, details: Mapping[C, ConditionValue]) -> dict[C, ConditionValue]:
-    """Return corrections of what the phases report without a control plane or without the images.
+    """Return corrections of what the phases report without a host, a control plane or the images.
 
     A phase that can plan nothing yet looks like one that has finished.
     """
@@ -450,8 +450,13 @@ def _too_early_to_judge(view: ClusterView, details: Mapping[C, ConditionValue]) 
 
     if not view.initialized:
         premature = having(ConditionStatus.TRUE, C.ENDPOINT_REACHABLE, C.GUESTS_APPLIED)
-        return dict.fromkeys(premature, details[C.CONTROL_PLANE_INITIALIZED])
-    if view.images or view.adopted:
+        corrections = dict.fromkeys(premature, details[C.CONTROL_PLANE_INITIALIZED])
+        if not any(host.facts or host.entry for host in view.hosts.values()):
+            unknown = ConditionValue.unknown(message="cannot be judged before a host has answered")
+            corrections |= dict.fromkeys((C.CREDENTIALS_VALID, C.PREFLIGHT_PASSED), unknown)
+        return corrections
+    needs_no_images = view.adopted and not view.spec.images
+    if view.images or needs_no_images:
         return {}
     # Without the images nobody knows what should be on the hosts.
     unfounded = [*having(ConditionStatus.FALSE, C.REGISTRY_AVAILABLE, C.ENDPOINT_REACHABLE), C.GUESTS_APPLIED]

@@ -13,7 +13,7 @@ from sealcluster.status.builder import make_status
 from sealcluster.status.conditions import summarize
 from sealcluster.status.report import make_report
 from unit.core.situations import image
-from unit.core.views import BY_NAME, running_view, spec, view
+from unit.core.views import BY_NAME, host, running_view, spec, view
 
 IMAGES = {"amd64": (image(),)}
 
@@ -39,13 +39,25 @@ def test_a_condition_shows_the_first_problem_with_its_remedy_and_counts_the_othe
         (view(spec(1, 0)), "False", "False"),
         (running_view(1), "True", "Unknown"),
         (running_view(1, images=IMAGES), "True", "True"),
+        (replace(running_view(1), state=replace(running_view(1).state, adopted=True)), "True", "Unknown"),
     ],
-    ids=["new", "new without images", "running without images", "running"],
+    ids=["new", "new without images", "running without images", "running", "to be converted without images"],
 )
 def test_a_phase_that_has_no_plan_is_finished_only_with_a_control_plane_and_images(cluster, endpoint, applications):
     conditions = make_report(cluster, BY_NAME, {}, {}, {}).conditions
     assert conditions[ConditionType.ENDPOINT_REACHABLE].status.value == endpoint
     assert conditions[ConditionType.GUESTS_APPLIED].status.value == applications
+
+
+@pytest.mark.parametrize(
+    ("has_answered", "is_claimed", "expected"), [(False, False, "Unknown"), (True, False, "True"), (False, True, "True")]
+)
+def test_login_and_preflight_are_not_judged_before_a_host_has_answered(has_answered, is_claimed, expected):
+    m1 = host(spec().hosts[0], joined=is_claimed)
+    cluster = view(spec(), {"m1": m1 if has_answered else replace(m1, facts=None)})
+    conditions = make_report(cluster, BY_NAME, {}, {}, {}).conditions
+    assert conditions[ConditionType.CREDENTIALS_VALID].status.value == expected
+    assert conditions[ConditionType.PREFLIGHT_PASSED].status.value == expected
 
 
 def test_terminal_problems_come_before_transient_ones():
