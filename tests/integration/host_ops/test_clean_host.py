@@ -71,7 +71,8 @@ async def test_the_end_of_forwarding_does_not_let_a_hardened_host_accept_redirec
     assert (forwarding.read_text(), redirects.read_text()) == ("0\n", "0\n")
 
 
-async def test_a_host_gets_back_the_settings_that_its_pod_network_has_changed(cleanable):
+@pytest.mark.parametrize("trace", ["/run/cilium/state", "/etc/sysctl.d/99-zzz-override_cilium.conf", "/etc/sysctl.d/60-owner.conf"])
+async def test_the_settings_that_cilium_changes_are_restored_only_on_a_host_that_ran_it(cleanable, trace):
     m1 = cleanable
     before = {"net/ipv4/conf/all/rp_filter": 1, "net/ipv4/fib_multipath_use_neigh": 0, "kernel/timer_migration": 1}
     await done(m1, Claim("c1", "m1"))
@@ -80,8 +81,11 @@ async def test_a_host_gets_back_the_settings_that_its_pod_network_has_changed(cl
         file = m1.file(f"/proc/sys/{name}")
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(f"{1 - value}\n")
+    m1.file(trace).parent.mkdir(parents=True, exist_ok=True)
+    m1.file(trace).touch()
     await done(m1, CleanHost(ROOT))
-    assert {name: int(m1.file(f"/proc/sys/{name}").read_text()) for name in before} == before
+    expected = before if "cilium" in trace else {name: 1 - value for name, value in before.items()}
+    assert {name: int(m1.file(f"/proc/sys/{name}").read_text()) for name in before} == expected
 
 
 async def test_a_source_filter_that_the_owner_has_turned_on_since_stays_on(cleanable):
@@ -90,6 +94,7 @@ async def test_a_source_filter_that_the_owner_has_turned_on_since_stays_on(clean
     (m1.box.state / "settings").write_text(f"{name}:0\n")
     m1.file(name).parent.mkdir(parents=True)
     m1.file(name).write_text("1\n")
+    m1.file("/run/cilium").mkdir(parents=True)
     await done(m1, CleanHost(ROOT))
     assert m1.file(name).read_text() == "1\n"
 

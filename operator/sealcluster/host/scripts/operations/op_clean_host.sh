@@ -24,6 +24,10 @@ setting_names() {
 	cat "$R/etc/sysctl.conf" "$R"/etc/sysctl.d/*.conf 2>/dev/null | sed -n 's/^[ \t-]*\([A-Za-z0-9_./-]*\)[ \t]*=.*/\1/p' | tr . / | sort -u
 }
 note_proxy_mode
+cilium_settings=''
+if [ -e "$R/run/cilium" ] || [ -e "$R/etc/sysctl.d/99-zzz-override_cilium.conf" ]; then
+	cilium_settings='net/ipv4/conf/all/rp_filter=0 net/ipv4/fib_multipath_use_neigh=1 kernel/timer_migration=0'
+fi
 setting_names >in/settings || printf 'the list of kernel settings is incomplete: %s\n' "$(disk_usage "$d")"
 if [ -n "$only_prepared" ]; then
 	cluster_directories=''
@@ -146,7 +150,7 @@ if [ -s "$S/settings" ]; then
 			printf '%s\n' "$name"
 		done
 		# Cilium's agent sets these values. Any other one is the owner's choice, and stays.
-		for setting in net/ipv4/conf/all/rp_filter=0 net/ipv4/fib_multipath_use_neigh=1 kernel/timer_migration=0; do
+		for setting in $cilium_settings; do
 			if grep -q -s -x "${setting#*=}" "$R/proc/sys/${setting%=*}"; then printf '%s\n' "${setting%=*}"; fi
 		done
 		# It comes last, because the kernel turns it on when forwarding ends. ufw and hardened hosts have it off.
