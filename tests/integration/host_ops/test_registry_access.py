@@ -82,7 +82,7 @@ def test_the_login_of_the_hosts_changes_nothing(registry, method, path, tmp_path
 async def test_parts_come_only_from_a_registry_of_this_cluster(m1, registry, keys, is_served):
     op = FetchParts(f"127.0.0.1:{registry.port}", "parts", (BLOB,), keys.user, keys.password, authority=keys.authority, domain=DOMAIN)
     result = await do(m1, op)
-    assert result.rc == 0 if is_served else "certificate" in result.log, result.log
+    assert result.rc == 0 if is_served else "certificate" in result.log.splitlines()[-1], result.log
 
 
 @CLIENTS

@@ -35,7 +35,8 @@ wait_for_batch() {
 		[ -f "$S/store/$one" ] && continue
 		failed=$((failed + 1))
 		cat "in/errors.$one" >&2
-		[ -n "$cause" ] || cause=$(tail -n 1 "in/errors.$one")
+		# After an error of TLS, curl prints several lines of advice.
+		[ -n "$cause" ] || cause=$(sed '/^More details here/,$d' "in/errors.$one" | tail -n 1)
 		[ -n "$disk" ] || disk=$(disk_usage "$S/store")
 		rm -f "$S/store/$one.get"
 	done
