@@ -16,7 +16,7 @@ from sealcluster.core.errors import TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, RESET_JOB
 from sealcluster.core.ops import Job, KubeadmInit, KubeadmReset
-from sealcluster.core.permits import CLUSTER_WORK, Input
+from sealcluster.core.permits import CLUSTER_WORK, Input, Permit
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.state import InitRecord, StateRecord
 from sealcluster.core.view import ClusterView
@@ -66,6 +66,12 @@ class InitControlPlane(Phase):
         if action is None:
             return PhasePlan(total=1)
         return PhasePlan((action,), total=1)
+
+    def permit_of(self, view: ClusterView, action: Action) -> Permit:
+        """Return the action's permit. A first success is recorded during a hold too, because only then can the hosts confirm the records."""
+        if action.type is RECORD and not view.state.rebuild:
+            return self.permit.without(Input.CONFIRMED_RECORDS, Input.CONFIRMED_IF_INSIDE)
+        return self.permit
 
     def _next_action(self, view: ClusterView) -> Action | None:
         """Plan an attempt, the record of its success or its reset, by the host's journal and the state record."""

@@ -17,9 +17,16 @@ PHASE = "init-control-plane"
 
 
 def hold_for_unrecorded_cluster(view: ClusterView) -> Hold | None:
-    """Return the hold that keeps a record from before the creation from being applied, or None if no host shows a cluster."""
-    problem = unrecorded_cluster_problem(view)
-    return None if problem is None else Hold(waits.for_person("the newest records"), problem)
+    """Return the hold that keeps a record from before the creation from being applied, or None if no host shows a cluster.
+
+    The caller has checked that the record knows no cluster.
+    """
+    if problem := unrecorded_cluster_problem(view):
+        return Hold(waits.for_person("the newest records"), problem)
+    # This record knows the attempt and the first CAs. Once it has the success too, it is compared like any other, and can be taken over.
+    if any(ours(view, host) and _has_seen_later_records(view, host) for host in view.hosts.values()):
+        return Hold(waits.for_connection("a control-plane host to confirm the records"))
+    return None
 
 
 def unrecorded_cluster_problem(view: ClusterView) -> Problem | None:
@@ -33,26 +40,33 @@ def unrecorded_cluster_problem(view: ClusterView) -> Problem | None:
         f"{host.name} is already part of this cluster, but the state record {view.name}-state does not say so: "
         "the record is older than the cluster"
     )
-    restart = " and restart the operator" if view.by_operator else ""
-    remedy = (
-        f"restore the newest backup of the state record and the CAs{restart}, or get them from a control-plane host: "
-        "sealcluster recover --from-host ADDRESS; until then nothing is changed on any host"
-    )
+    if view.by_operator:
+        remedy = (
+            "restore the newest backup of the state record and the CAs, and restart the operator; "
+            "or get them from a control-plane host: sealcluster recover --from-host ADDRESS -f FILE"
+        )
+    else:
+        remedy = (
+            "restore the newest backup of the cluster's state directory; or move it away, then: sealcluster recover --from-host ADDRESS"
+        )
+    remedy += "; until then nothing is changed on any host"
     return Problem(Reason.STATE_UNREADABLE, message, host.name, PHASE, remedy, cluster=True)
 
 
 def _is_ahead_of_record(view: ClusterView, host: HostView) -> bool:
     """Return whether the host has joined, has seen later records, or has run a `kubeadm init` that the record does not know."""
-    assert host.facts is not None
-    if host.done(JOIN_JOB):
+    if host.done(JOIN_JOB) and not view.state.adopted:  # an adoption marks its hosts as joined before it records the cluster
         return True
-    generation = host.facts.generation
-    has_seen_later_records = generation is not None and not view.state.knows(generation)
-    # A record that knows the attempt has the CAs. Once it has recorded the success, a person can take the cluster over with it.
-    if has_seen_later_records and not view.state.init.attempt:
+    if _has_seen_later_records(view, host) and not view.state.init.attempt:
         return True
     entry = host.last_run(INIT_JOB)
     if entry is None or entry.state not in ("started", "done"):
         return False
     recorded = {init_digest(view.state.cluster_id, attempt) for attempt in range(view.state.init.attempt + 1)}
     return entry.digest not in recorded
+
+
+def _has_seen_later_records(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host has a generation of the records that this record never had."""
+    generation = host.facts.generation if host.facts is not None else None
+    return generation is not None and not view.state.knows(generation)

@@ -10,7 +10,10 @@ from sim.planes import simulate_operator
 from sim.simulate import cluster, simulate
 from simulator import specs
 from simulator.management_plane import NAMESPACE
+from simulator.model.machine import MANIFESTS
 from simulator.status_contract import condition
+
+ETCD_MANIFEST = f"{MANIFESTS}/etcd.yaml"
 
 
 @pytest.mark.parametrize("names", [("m1", "w1"), ("m1", "m2", "m3")], ids=["one master", "three masters"])
@@ -69,9 +72,15 @@ def test_records_from_the_creation_change_no_host_of_the_running_cluster(spec, i
         await plane.processes[-1].kill()
         newest, before, jobs = plane.snapshot(), files(plane), set(plane.model.ledger.starts)
 
+        m1 = plane.model.machine("m1")
+        m1.files.remove(ETCD_MANIFEST)
+        await asyncio.sleep(60)
         plane.restore(old)
         plane.start()
-        await asyncio.sleep(600)
+        await asyncio.sleep(300)  # without etcd, not even the success of kubeadm init can be recorded
+        manifest = before["m1"][ETCD_MANIFEST]
+        m1.files.write(ETCD_MANIFEST, manifest.content, manifest.mode)
+        await asyncio.sleep(300)
         assert set(plane.model.ledger.starts) == jobs
         assert files(plane) == before
         assert condition(plane.object(), "Stalled") == ("True", reason)

@@ -16,23 +16,30 @@ def initialised(state="done"):
     return {"journal": journal("kubeadm-init", state=state, digest=init_digest(CLUSTER_ID, 1))}
 
 
+NEW, ATTEMPTED, ADOPTING = {}, {"init": InitRecord(1, "m1")}, {"adopted": True}
+FREE, WAITS, STALLS = "free", "waits", "stalls"
+
+
 @pytest.mark.parametrize(
-    ("init", "facts", "is_held"),
+    ("record", "facts", "expected"),
     [
-        pytest.param(InitRecord(), {}, False, id="a claimed host"),
-        pytest.param(InitRecord(), JOINED, True, id="it has joined"),
-        pytest.param(InitRecord(), {**JOINED, "owner": Owner("other", "m1")}, False, id="it has joined another cluster"),
-        pytest.param(InitRecord(1, "m1", "e7cd"), JOINED, False, id="the record knows the cluster"),
-        pytest.param(InitRecord(), initialised(), True, id="an unknown init has succeeded"),
-        pytest.param(InitRecord(), initialised("started"), True, id="an unknown init runs"),
-        pytest.param(InitRecord(), initialised("failed"), False, id="an unknown init has failed"),
-        pytest.param(InitRecord(1, "m1"), initialised(), False, id="the recorded init has succeeded"),
-        pytest.param(InitRecord(), {"generation": Generation(1)}, True, id="it has seen later records"),
-        pytest.param(InitRecord(), {"generation": Generation()}, False, id="it has seen these records"),
-        pytest.param(InitRecord(1, "m1"), {**initialised(), "generation": Generation(1)}, False, id="the record can be taken over"),
+        pytest.param(NEW, {}, FREE, id="a claimed host"),
+        pytest.param(NEW, JOINED, STALLS, id="it has joined"),
+        pytest.param(NEW, {**JOINED, "owner": Owner("other", "m1")}, FREE, id="it has joined another cluster"),
+        pytest.param({"init": InitRecord(1, "m1", "e7cd")}, JOINED, FREE, id="the record knows the cluster"),
+        pytest.param(ADOPTING, JOINED, FREE, id="an adoption was interrupted"),
+        pytest.param(ADOPTING, {**JOINED, "generation": Generation(1)}, STALLS, id="an adoption has ended since"),
+        pytest.param(NEW, initialised(), STALLS, id="an unknown init has succeeded"),
+        pytest.param(NEW, initialised("started"), STALLS, id="an unknown init runs"),
+        pytest.param(NEW, initialised("failed"), FREE, id="an unknown init has failed"),
+        pytest.param(NEW, {"generation": Generation(1)}, STALLS, id="it has seen later records"),
+        pytest.param(NEW, {"generation": Generation()}, FREE, id="it has seen these records"),
+        pytest.param(NEW, {"generation": Generation(1), "owner": Owner("other", "m1")}, FREE, id="it has seen those of another cluster"),
+        pytest.param(ATTEMPTED, initialised(), FREE, id="the recorded init has succeeded"),
+        pytest.param(ATTEMPTED, {**initialised(), "generation": Generation(1)}, WAITS, id="later records know that success"),
     ],
 )
-def test_the_hold(init, facts, is_held):
+def test_the_hold(record, facts, expected):
     m1 = host(spec().hosts[0], **{"owner": Owner(CLUSTER_ID, "m1"), **facts})
-    hold = hold_for_unrecorded_cluster(view(hosts={"m1": m1}, state=StateRecord(CLUSTER_ID, init=init)))
-    assert (hold is not None) == is_held
+    hold = hold_for_unrecorded_cluster(view(hosts={"m1": m1}, state=StateRecord(CLUSTER_ID, **record)))
+    assert (FREE if hold is None else STALLS if hold.problem else WAITS) == expected
