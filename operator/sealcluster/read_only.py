@@ -96,7 +96,7 @@ class ReadOnlyManagement:
     async def save_evidence(self, entries: tuple[Evidence, ...]) -> None:
         raise _read_only("evidence")
 
-    async def confirm_deletion(self) -> None:
+    async def confirm_spec(self) -> None:
         """Does nothing."""
 
     async def purge(self) -> None:

@@ -36,6 +36,7 @@ from sealcluster.images.settings import ImageSettings
 from sealcluster.kube.workload import KubeWorkload, KubeWorkloads
 from sealcluster.phases.application_images import APPLY, REMOVE, ApplicationImages
 from sealcluster.wiring import SystemClock
+from simulator.fake_management import FakeManagement
 from sshkit.machine import OURS, Machine, machine
 from unit.core import views
 
@@ -60,7 +61,7 @@ class AddOnPlane:
         )
         observer.observe = lambda _: asyncio.sleep(0)
         observer.mask = SecretMask()
-        self._executor = Executor(observer, self, None, images, None)
+        self._executor = Executor(observer, self, FakeManagement(), images, None)
 
     async def update(self, change) -> StateRecord:
         self.state = change(self.state)

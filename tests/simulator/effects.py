@@ -257,8 +257,8 @@ class CountedManagement:
         """Not counted: nothing depends on this record."""
         await self._effects.read(lambda: self._inner.save_evidence(entries))
 
-    async def confirm_deletion(self) -> None:
-        await self._effects.read(self._inner.confirm_deletion)
+    async def confirm_spec(self) -> None:
+        await self._effects.read(self._inner.confirm_spec)
 
     async def purge(self) -> None:
         await self._effects.change("management: purge", self._inner.purge)

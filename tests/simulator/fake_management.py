@@ -167,7 +167,7 @@ class FakeManagement:
         await self._call()
         self.evidence = evidence.dumps(entries)
 
-    async def confirm_deletion(self) -> None:
+    async def confirm_spec(self) -> None:
         """Do nothing: these records hold no SealCluster."""
 
     async def purge(self) -> None:

@@ -71,7 +71,7 @@ class Executor:
         self._pieces: dict[str, Pieces] = {}
         self._sending: WeakValueDictionary[tuple[str, str], asyncio.Lock] = WeakValueDictionary()
         self._hashing = asyncio.Lock()
-        self._confirm_deletion = Coalesced(management.confirm_deletion)
+        self._confirm_spec = Coalesced(management.confirm_spec)
         self._plan: ClusterView | None = None
         self._action: Action | None = None
         self._fenced_hosts: set[str] = set()
@@ -314,8 +314,8 @@ class Executor:
         return await observer.refused_logins.unless_refused(bmc, call, cuts=cuts)
 
     # --- the management plane and the new cluster ----------------------------------------------------------------
-    async def confirm_deletion(self) -> None:
-        await self._confirm_deletion()
+    async def confirm_spec(self) -> None:
+        await self._confirm_spec()
 
     async def create_pki(self, pki: PKI) -> None:
         """Store new certificate authorities, then record that they exist."""

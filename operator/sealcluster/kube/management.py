@@ -205,17 +205,17 @@ class KubeManagement(PKIStore):
         """Create or update `<name>-preflight`. Raises TerminalError if the Secret was not created by SealCluster."""
         await self._publish("preflight", {PREFLIGHT_KEY: text}, "Opaque")
 
-    async def confirm_deletion(self) -> None:
-        """Read the SealCluster, and raise Rewound if its deletion has been withdrawn. Only a restore of etcd does that."""
+    async def confirm_spec(self) -> None:
+        """Read the SealCluster, and raise Rewound if it is gone or was restored to an earlier time."""
         if await self._is_object_restored():
-            raise Rewound(f"deleting {self._namespace}/{self._name}: the management cluster no longer has a SealCluster that asks for it")
+            raise Rewound(f"reading SealCluster {self._namespace}/{self._name}: it is gone, or was restored to an earlier time")
 
     async def purge(self) -> None:
         """Remove preflight report, evidence, kubeconfig, PKI and, last, the state record. The next purge completes an interrupted one.
 
         Secrets that we did not create (a CA provided by the user) only lose our finalizer.
         """
-        await self.confirm_deletion()
+        await self.confirm_spec()
         for suffix in ("preflight", "evidence", "kubeconfig", COPIES, *reversed(SUFFIXES), STAGED, "state"):
             await self._remove(suffix)
 

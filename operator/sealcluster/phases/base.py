@@ -57,8 +57,11 @@ class Executor(Protocol):
     async def update_state(self, change: Callable[[StateRecord], StateRecord]) -> StateRecord:
         """Change the state record by compare-and-swap, under our fencing number."""
 
-    async def confirm_deletion(self) -> None:
-        """Raise Rewound if the cluster's deletion is no longer asked for."""
+    async def confirm_spec(self) -> None:
+        """Raise Rewound if a restore of the management cluster has withdrawn the edit or the deletion that is being carried out.
+
+        Somebody may restore it for that very purpose, and the watch can be late. So call this before a host loses its data.
+        """
 
     async def create_pki(self, pki: PKI) -> None:
         """Store new certificate authorities, once."""

@@ -480,6 +480,7 @@ class RemoveHosts(Phase):
         elif action.type is DRAIN:
             await take_out(context, view, action, Purpose.REMOVAL)
         elif action.type is REMOVE_MEMBER:
+            await executor.confirm_spec()
             if ours(view, host):
                 await _prepare_member_removal(context, view, host)
             await remove_member(context, view, host, on=action.host)

@@ -116,8 +116,6 @@ class Teardown(Phase):
         """Clean the host, or take it out of the inventory."""
         host = view.hosts[action.host]
         if action.type is CLEAN:
-            # Somebody may have restored the management cluster to stop this deletion, and its watch can be late.
-            await context.executor.confirm_deletion()
             await clean(context, view, host)
         else:
             await context.executor.update_state(lambda state: state.without_host(host.name))

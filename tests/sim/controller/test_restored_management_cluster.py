@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from sealcluster.api import Reason
+from sealcluster.phases import remove_hosts
 from sim.planes import simulate_operator
 from simulator import specs
 from simulator.management_plane import NAMESPACE
@@ -143,6 +144,25 @@ def test_a_restore_ends_a_reset_although_the_watch_is_late(last_host, edits):
         assert (plane.model.machine("m1").owner is None) == (last_host == "m1")
 
     simulate_operator(scenario, BEFORE, ready=True, deletionPolicy="Reset")
+
+
+def test_a_restore_during_the_drain_ends_the_removal_of_a_host_although_the_watch_is_late(monkeypatch):
+    async def scenario(plane):
+        snapshot, restores, take_out = plane.snapshot(), [], remove_hosts.take_out
+
+        async def drain_and_restore(*arguments):
+            await take_out(*arguments)
+            plane.processes[-1].break_watch()
+            plane.restore(snapshot)
+            restores.append(snapshot)
+
+        monkeypatch.setattr(remove_hosts, "take_out", drain_and_restore)
+        plane.submit(BEFORE)
+        await asyncio.sleep(400)
+        assert len(restores) == 1
+        assert plane.model.machine("w2").owner is not None
+
+    simulate_operator(scenario, GROWN, ready=True)
 
 
 def test_a_slow_watch_is_not_taken_for_a_restore():

@@ -177,8 +177,8 @@ class LocalManagement:
     async def save_evidence(self, entries: tuple[Evidence, ...]) -> None:
         await self._thread(private_files.write, self.directory / EVIDENCE, evidence.dumps(entries).encode())
 
-    async def confirm_deletion(self) -> None:
-        """Does nothing: the command asks for the deletion, and not the directory."""
+    async def confirm_spec(self) -> None:
+        """Does nothing: a command has its spec in memory, and no restore withdraws it."""
 
     @_in_thread
     def purge(self) -> None:

@@ -67,8 +67,8 @@ class Management(Protocol):
     async def save_evidence(self, entries: tuple[Evidence, ...]) -> None:
         """Replace the records of failed steps."""
 
-    async def confirm_deletion(self) -> None:
-        """Raise Rewound if a restore of the store has withdrawn the deletion that is under way."""
+    async def confirm_spec(self) -> None:
+        """Raise Rewound if a restore of the store has withdrawn the edit or the deletion that is being carried out."""
 
     async def purge(self) -> None:
         """Delete state record, PKI and kubeconfig, after the last host was released."""

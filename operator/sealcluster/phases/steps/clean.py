@@ -36,5 +36,6 @@ def _is_only_prepared(host: HostView) -> bool:
 
 async def clean(context: Context, view: ClusterView, host: HostView) -> None:
     """Clean the host, and remember the changes on it that are not ours. They stay, and people are told of them."""
+    await context.executor.confirm_spec()
     result = await context.executor.run(host.name, clean_job(view, host), reason=Reason.HOST_NOT_CLEAN)
     context.remember_differences(host.name, result.output[:MAX_DIFFERENCES].splitlines())
