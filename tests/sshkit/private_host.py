@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
+from sealab.requirements import install_missing
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.paths import PATH
 from sealcluster.core.ports import FactsQuery
@@ -81,6 +82,7 @@ class PrivateHost:
 @contextlib.contextmanager
 def private_host(folder: Path) -> Iterator[PrivateHost]:
     """Start a host. Its processes and files end with its first process, which waits for the end of its input."""
+    install_missing({"ip": "iproute2", "depmod": "kmod"}, print)
     command = [*_PLAIN_USR, "unshare", *_NAMESPACES, "--map-root-user", "--fork", "--kill-child", "sh", "-ec", _BOOT, "boot", str(folder)]
     with subprocess.Popen(command, env={"PATH": PATH}, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         assert process.stdout is not None and process.stdout.readline() == b"booted\n"
