@@ -541,12 +541,16 @@ def is_outdated(known: Body, read: Body, *, has_engine: bool) -> bool:
     """Return True if a reconciler must not go on with the known object, given the one that was read after it.
 
     A restored spec that was edited since looks like any later edit. A running engine notices the restore at its next write, but a new one would not.
+    Nor would it notice that the restore has withdrawn a request, which the restored record has not served.
     """
     if read["metadata"]["uid"] != known["metadata"]["uid"]:
         return True
     if went_back(known, read):
         return True
-    return not has_engine and read.get("spec") != known.get("spec")
+    if has_engine:
+        return False
+    has_other_requests = (read["metadata"].get("annotations") or {}) != (known["metadata"].get("annotations") or {})
+    return has_other_requests or read.get("spec") != known.get("spec")
 
 
 def went_back(known: Body, read: Body) -> bool:

@@ -13,6 +13,7 @@ from sealcluster.core.waits import Kind
 from sealcluster.engine.deadlocks import cycle_of_waits, describe_cycle
 from sealcluster.engine.planner import all_actions
 from sealcluster.phases import Phase
+from sealcluster.rules.etcd.health import hosts_without_member
 from sealcluster.rules.host_removal import down_host_remedy
 from sealcluster.rules.names import running_job
 
@@ -135,18 +136,19 @@ def _closed_gate(view: ClusterView, action: Action, waited: float) -> Problem:
 def _timed_out(view: ClusterView, action: Action, phase: Phase) -> Problem:
     """Return the problem for an action that has waited for longer than `DEADLINE`."""
     where = f" on {action.host}" if action.host else ""
+    awaited = action.awaited.host if action.awaited else ""
+    remedy = _remedy_for_down_host(view, awaited) if phase.serves_requests else ""
     return Problem(
         phase.stall_reason if action.watch else Reason.WAIT_TIMED_OUT,
         f"{action.title}{where}: waiting for {action.waiting_for}, for more than {DEADLINE / 60:.0f} minutes",
         host=action.host,
         phase=action.phase,
-        remedy=_remedy_for_down_host(view, action) if phase.serves_requests else "",
+        remedy=remedy or hosts_without_member(view).get(awaited, ""),
         cluster=not action.host,
     )
 
 
-def _remedy_for_down_host(view: ClusterView, action: Action) -> str:
-    """Return how to go on without the host that the action waits for; empty unless that is one of ours, and is down."""
-    awaited = action.awaited.host if action.awaited else ""
+def _remedy_for_down_host(view: ClusterView, awaited: str) -> str:
+    """Return how to go on without the awaited host; empty unless that is one of ours, and is down."""
     down = (host for host in view.desired if host.entry is not None and view.down(host) and not host.set_aside)
     return next((down_host_remedy(view, host) for host in down if host.name == awaited), "")

@@ -206,8 +206,11 @@ class KubeManagement(PKIStore):
         await self._publish("preflight", {PREFLIGHT_KEY: text}, "Opaque")
 
     async def confirm_spec(self) -> None:
-        """Read the SealCluster, and raise Rewound if it is gone or was restored to an earlier time."""
-        if await self._is_object_restored():
+        """Raise Rewound if the SealCluster is gone, or if it or the state Secret was restored to an earlier time.
+
+        Only the Secret shows the restore if the object has been edited since, or if it has only lost an annotation.
+        """
+        if await self._is_object_restored() or await self.is_rewound():
             raise Rewound(f"reading SealCluster {self._namespace}/{self._name}: it is gone, or was restored to an earlier time")
 
     async def purge(self) -> None:

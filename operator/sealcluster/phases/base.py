@@ -58,9 +58,10 @@ class Executor(Protocol):
         """Change the state record by compare-and-swap, under our fencing number."""
 
     async def confirm_spec(self) -> None:
-        """Raise Rewound if a restore of the management cluster has withdrawn the edit or the deletion that is being carried out.
+        """Raise Rewound if a restore of the management cluster has withdrawn the edit, request or deletion that is being carried out.
 
-        Somebody may restore it for that very purpose, and the watch can be late. So call this before a host loses its data.
+        Somebody may restore it for that very purpose, and the watch can be late. So call this before a host loses its data
+        or the API stops, unless a write of the state record comes just before, which notices the restore too.
         """
 
     async def create_pki(self, pki: PKI) -> None:

@@ -446,6 +446,8 @@ def _next_join_step(view: ClusterView, host: HostView) -> ActionType | None:
 # --- jobs -------------------------------------------------------------------------------------------------------------
 async def _run_job(context: Context, view: ClusterView, action: Action) -> None:
     """Run the action's job on its host. If it replaces data or static pods, the state record says so first."""
+    if action.type is STOP:  # the outage begins here, and the preparation may have taken an hour
+        await context.executor.confirm_spec()
     if action.type in (RETURN, RESTORE):
         await _change_record(context, view, lambda state: _record_replacement(view, state))
     identity = restore_digest(view, view.state.restore.request)

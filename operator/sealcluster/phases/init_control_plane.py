@@ -69,9 +69,10 @@ class InitControlPlane(Phase):
 
     def permit_of(self, view: ClusterView, action: Action) -> Permit:
         """Return the action's permit. A first success is recorded during a hold too, because only then can the hosts confirm the records."""
+        permit = super().permit_of(view, action)
         if action.type is RECORD and not view.state.rebuild:
-            return self.permit.without(Input.CONFIRMED_RECORDS, Input.CONFIRMED_IF_INSIDE)
-        return self.permit
+            return permit.without(Input.CONFIRMED_RECORDS, Input.CONFIRMED_IF_INSIDE)
+        return permit
 
     def _next_action(self, view: ClusterView) -> Action | None:
         """Plan an attempt, the record of its success or its reset, by the host's journal and the state record."""

@@ -23,10 +23,13 @@ def hold_for_unrecorded_cluster(view: ClusterView) -> Hold | None:
     """
     if problem := unrecorded_cluster_problem(view):
         return Hold(waits.for_person("the newest records"), problem)
+    witness = next((host for host in view.hosts.values() if ours(view, host) and _has_seen_later_records(view, host)), None)
+    if witness is None:
+        return None
     # This record knows the attempt and the first CAs. Once it has the success too, it is compared like any other, and can be taken over.
-    if any(ours(view, host) and _has_seen_later_records(view, host) for host in view.hosts.values()):
-        return Hold(waits.for_connection("a control-plane host to confirm the records"))
-    return None
+    if _lacks_etcd(view.init_host):  # the success is recorded with etcd's ID, and this record allows no repair of etcd
+        return Hold(waits.for_person("the newest records"), _older_record_problem(view, witness))
+    return Hold(waits.for_connection("a control-plane host to confirm the records"))
 
 
 def unrecorded_cluster_problem(view: ClusterView) -> Problem | None:
@@ -34,8 +37,11 @@ def unrecorded_cluster_problem(view: ClusterView) -> Problem | None:
     if has_existed(view.state):
         return None
     host = next((host for host in view.hosts.values() if ours(view, host) and _is_ahead_of_record(view, host)), None)
-    if host is None:
-        return None
+    return None if host is None else _older_record_problem(view, host)
+
+
+def _older_record_problem(view: ClusterView, host: HostView) -> Problem:
+    """Return the problem of a record that is older than the cluster, as this host shows."""
     message = (
         f"{host.name} is already part of this cluster, but the state record {view.name}-state does not say so: "
         "the record is older than the cluster"
@@ -66,7 +72,17 @@ def _is_ahead_of_record(view: ClusterView, host: HostView) -> bool:
     return entry.digest not in recorded
 
 
+def _lacks_etcd(host: HostView | None) -> bool:
+    """Return whether the host answers, but its etcd does not tell its ID."""
+    if host is None or host.facts is None:
+        return False
+    return host.facts.etcd is None or not host.facts.etcd.cluster_id
+
+
 def _has_seen_later_records(view: ClusterView, host: HostView) -> bool:
-    """Return whether the host has a generation of the records that this record never had."""
+    """Return whether the host has a generation of the records that this record never had.
+
+    A worker's generation counts without its proof here, because this record may lack the key that checks it.
+    """
     generation = host.facts.generation if host.facts is not None else None
     return generation is not None and not view.state.knows(generation)

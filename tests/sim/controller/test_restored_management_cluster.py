@@ -4,11 +4,13 @@ import asyncio
 
 import pytest
 
-from sealcluster.api import Reason
+from sealcluster.api import REPAIR_ANNOTATION, RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION, TAKE_OVER_ANNOTATION, Reason
+from sealcluster.engine.executor import Executor
 from sealcluster.phases import remove_hosts
 from sim.planes import simulate_operator
 from simulator import specs
 from simulator.management_plane import NAMESPACE
+from simulator.model.sickness import SICKNESSES
 from simulator.status_contract import condition
 
 BEFORE = specs.spec(1, 1)
@@ -146,7 +148,8 @@ def test_a_restore_ends_a_reset_although_the_watch_is_late(last_host, edits):
     simulate_operator(scenario, BEFORE, ready=True, deletionPolicy="Reset")
 
 
-def test_a_restore_during_the_drain_ends_the_removal_of_a_host_although_the_watch_is_late(monkeypatch):
+@pytest.mark.parametrize("is_paused", [False, True], ids=["as restored", "paused, which gives it the generation of the edit"])
+def test_a_restore_during_the_drain_ends_the_removal_of_a_host_although_the_watch_is_late(monkeypatch, is_paused):
     async def scenario(plane):
         snapshot, restores, take_out = plane.snapshot(), [], remove_hosts.take_out
 
@@ -155,6 +158,8 @@ def test_a_restore_during_the_drain_ends_the_removal_of_a_host_although_the_watc
             plane.processes[-1].break_watch()
             plane.restore(snapshot)
             restores.append(snapshot)
+            if is_paused:
+                plane.submit(GROWN, paused=True)
 
         monkeypatch.setattr(remove_hosts, "take_out", drain_and_restore)
         plane.submit(BEFORE)
@@ -163,6 +168,75 @@ def test_a_restore_during_the_drain_ends_the_removal_of_a_host_although_the_watc
         assert plane.model.machine("w2").owner is not None
 
     simulate_operator(scenario, GROWN, ready=True)
+
+
+async def restore_after_job(monkeypatch, plane, snapshot, step):
+    """Restores the management cluster as the first job of this step ends, and returns the steps that begin on hosts from then on."""
+    run, restored = Executor.run, asyncio.Event()
+
+    async def run_and_restore(executor, host, job, **options):
+        result = await run(executor, host, job, **options)
+        if job.step == step and not restored.is_set():
+            plane.processes[-1].break_watch()
+            plane.restore(snapshot)
+            restored.set()
+        return result
+
+    monkeypatch.setattr(Executor, "run", run_and_restore)
+    await asyncio.wait_for(restored.wait(), 900)
+    earlier = set(plane.model.ledger.starts)
+    await asyncio.sleep(900)
+    return {key[1] for key in set(plane.model.ledger.starts) - earlier}
+
+
+def test_a_repair_that_the_restore_has_withdrawn_does_not_begin_again(monkeypatch):
+    """The restored record has not served the request, and the object that the operator remembers still has it."""
+
+    async def scenario(plane):
+        snapshot = plane.snapshot()
+        SICKNESSES["damaged-database"].befall(plane.model.machine("w1"), plane.model.now())
+        await plane.until(lambda: condition(plane.object(), "Stalled")[0] == "True", 1800)
+        plane.annotate(**{REPAIR_ANNOTATION: "w1"})
+        steps = await restore_after_job(monkeypatch, plane, snapshot, "repair-restart")
+        assert "repair-rebuild" not in steps
+        assert plane.record().repair_request == ""
+
+    simulate_operator(scenario, BEFORE, ready=True)
+
+
+def test_a_restore_of_etcd_that_the_restore_has_withdrawn_stops_no_control_plane(monkeypatch):
+    async def scenario(plane):
+        plane.annotate(**{SNAPSHOT_ANNOTATION: "now"})
+        await asyncio.sleep(200)
+        snapshot = plane.snapshot()
+        plane.annotate(**{RESTORE_ANNOTATION: f"m1/{plane.model.machine('m1').snapshots[0].revision}"})
+        steps = await restore_after_job(monkeypatch, plane, snapshot, "etcd-restore-prepare")
+        assert "etcd-restore-stop" not in steps
+
+        plane.annotate(**{TAKE_OVER_ANNOTATION: plane.object()["status"]["takeOver"]})
+        await plane.until(plane.ready, 900)
+
+    simulate_operator(scenario, BEFORE, ready=True)
+
+
+def test_a_host_whose_member_was_removed_before_the_restore_is_told_how_to_join_again(monkeypatch):
+    three, two = specs.spec(3, 0), specs.spec(2, 0)
+
+    async def scenario(plane):
+        snapshot = plane.snapshot()
+        plane.submit(two)
+        await restore_after_job(monkeypatch, plane, snapshot, "etcd-member")
+        plane.annotate(**{TAKE_OVER_ANNOTATION: plane.object()["status"]["takeOver"]})
+        await asyncio.sleep(800)
+        stalled = next(each for each in plane.object()["status"]["conditions"] if each["type"] == "Stalled")
+        assert "etcd lists no member for m3: remove the host from spec.hosts and add it again" in stalled["message"]
+
+        plane.processes[-1].mend_watch()
+        for spec in (two, three):
+            plane.submit(spec)
+            await plane.until(plane.ready, 1800)
+
+    simulate_operator(scenario, three, ready=True)
 
 
 def test_a_slow_watch_is_not_taken_for_a_restore():

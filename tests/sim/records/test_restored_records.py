@@ -78,6 +78,7 @@ def test_records_from_the_creation_change_no_host_of_the_running_cluster(spec, i
         plane.restore(old)
         plane.start()
         await asyncio.sleep(300)  # without etcd, not even the success of kubeadm init can be recorded
+        assert condition(plane.object(), "Stalled") == ("True", "StateUnreadable")
         manifest = before["m1"][ETCD_MANIFEST]
         m1.files.write(ETCD_MANIFEST, manifest.content, manifest.mode)
         await asyncio.sleep(300)

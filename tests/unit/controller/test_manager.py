@@ -167,6 +167,8 @@ def test_a_restored_object_is_told_from_a_later_one(generation: int, version: st
         pytest.param({"resourceVersion": "99"}, "known", True, True, id="an earlier version"),
         pytest.param({"resourceVersion": "101"}, "other", False, True, id="another spec before an engine starts"),
         pytest.param({"resourceVersion": "101"}, "other", True, False, id="another spec that the watch will bring to the engine"),
+        pytest.param({"annotations": {"a": "1"}}, "known", False, True, id="other requests before an engine starts"),
+        pytest.param({"annotations": {"a": "1"}}, "known", True, False, id="other requests that the watch will bring to the engine"),
     ],
 )
 def test_a_reading_shows_whether_a_reconciler_is_outdated(metadata, spec, has_engine, expected):

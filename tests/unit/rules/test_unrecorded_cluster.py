@@ -2,7 +2,7 @@
 
 import pytest
 
-from sealcluster.core.facts import Owner
+from sealcluster.core.facts import EtcdFacts, Owner
 from sealcluster.core.generation import Generation
 from sealcluster.core.state import InitRecord, StateRecord
 from sealcluster.rules.init_control_plane import init_digest
@@ -10,6 +10,7 @@ from sealcluster.rules.unrecorded_cluster import hold_for_unrecorded_cluster
 from unit.core.views import CLUSTER_ID, host, journal, spec, view
 
 JOINED = {"journal": journal("kubeadm-join")}
+LATER = {"generation": Generation(1), "etcd": EtcdFacts("e7cd", "1", True, ())}
 
 
 def initialised(state="done"):
@@ -36,7 +37,9 @@ FREE, WAITS, STALLS = "free", "waits", "stalls"
         pytest.param(NEW, {"generation": Generation()}, FREE, id="it has seen these records"),
         pytest.param(NEW, {"generation": Generation(1), "owner": Owner("other", "m1")}, FREE, id="it has seen those of another cluster"),
         pytest.param(ATTEMPTED, initialised(), FREE, id="the recorded init has succeeded"),
-        pytest.param(ATTEMPTED, {**initialised(), "generation": Generation(1)}, WAITS, id="later records know that success"),
+        pytest.param(ATTEMPTED, {**initialised(), **LATER}, WAITS, id="later records know that success"),
+        pytest.param(ATTEMPTED, {**initialised(), **LATER, "etcd": None}, STALLS, id="without etcd, this one cannot learn it"),
+        pytest.param({"init": InitRecord(1, "m9")}, LATER, WAITS, id="the host of the init is not observed"),
     ],
 )
 def test_the_hold(record, facts, expected):

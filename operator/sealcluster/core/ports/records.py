@@ -68,7 +68,7 @@ class Management(Protocol):
         """Replace the records of failed steps."""
 
     async def confirm_spec(self) -> None:
-        """Raise Rewound if a restore of the store has withdrawn the edit or the deletion that is being carried out."""
+        """Raise Rewound if a restore of the store has withdrawn the edit, request or deletion that is being carried out."""
 
     async def purge(self) -> None:
         """Delete state record, PKI and kubeconfig, after the last host was released."""

@@ -76,7 +76,7 @@ def member_differences(view: ClusterView) -> list[str]:
     """
     if view.restoring or not in_quorum(view):
         return []
-    return [*_unknown_members(view), *_hosts_without_member(view), *_wrong_addresses(view)]
+    return [*_unknown_members(view), *hosts_without_member(view).values(), *_wrong_addresses(view)]
 
 
 def members_without_host(view: ClusterView) -> list[ObservedMember]:
@@ -97,13 +97,15 @@ def _unknown_members(view: ClusterView) -> Iterator[str]:
         yield f"etcd lists the member {name} at {', '.join(member.peer_urls)}, which is no control-plane host: {remedy}"
 
 
-def _hosts_without_member(view: ClusterView) -> Iterator[str]:
-    """Yield a message for each joined control-plane host that etcd does not list."""
+def hosts_without_member(view: ClusterView) -> dict[str, str]:
+    """Return a message with the remedy for each joined control-plane host that etcd does not list, by its name."""
     etcd = etcd_state(view)
     answering = in_quorum(view)
-    for host in _settled_hosts(view):
-        if host.name not in answering and etcd.member(host.name, host.peer_ip) is None:
-            yield f"etcd lists no member for {host.name}: remove the host from spec.hosts and add it again"
+    if view.restoring or not answering:
+        return {}
+    silent = (host for host in _settled_hosts(view) if host.name not in answering)
+    unlisted = (host.name for host in silent if etcd.member(host.name, host.peer_ip) is None)
+    return {name: f"etcd lists no member for {name}: remove the host from spec.hosts and add it again" for name in unlisted}
 
 
 def _wrong_addresses(view: ClusterView) -> Iterator[str]:
