@@ -277,6 +277,8 @@ class HostFacts:
     """IPv4 addresses of the DNS resolvers, including those behind systemd-resolved."""
     pod_nameservers: tuple[str, ...] | None = None
     """The resolvers of both families in the file that the kubelet gives to CoreDNS. None: unknown."""
+    has_resolved: bool = False
+    """True if the file exists in which systemd-resolved lists the name servers behind its stub."""
     firewalls: tuple[str, ...] = ()
     """Those of ``firewalld`` and ``ufw`` that are on."""
     firewall_intact: bool = False

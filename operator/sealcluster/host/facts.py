@@ -144,6 +144,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         refused=refused & frozenset(query.probe),
         nameservers=linux.nameservers(lines("resolv")),
         pod_nameservers=linux.pod_nameservers(lines("pod-resolv")) if "pod-resolv" in raw else None,
+        has_resolved="resolved" in raw,
         firewalls=tuple(name for name in ("firewalld", "ufw") if name in raw),
         firewall_intact="firewall-intact" in raw,
         reboot_requested=bool(lines("reboot-request")),

@@ -5,6 +5,8 @@ import ipaddress
 import pytest
 
 from sealab import conda
+from sealab.machines import MachineSpec
+from sealab.machines.systems import EL, UBUNTU
 
 pytestmark = [
     pytest.mark.lab,
@@ -20,6 +22,11 @@ def versions(cluster):
     return kubelets | {pod["spec"]["containers"][0]["image"].rpartition(":")[2] for pod in pods}
 
 
+def two_alike(system):
+    """Before v1.31, kubeadm gives all hosts the resolv.conf that suits the first one. `test_oldest_built_in.py` mixes the systems."""
+    return [MachineSpec(name, system=system) for name in ("m1", "m2")]
+
+
 def drop_outbound_packets(machine):
     """As behind a firewall that drops packets: gateway and resolver are an address at which nobody ever answers."""
     nobody = ipaddress.ip_network(f"{machine.address}/24", strict=False)[250]
@@ -27,10 +34,10 @@ def drop_outbound_packets(machine):
     machine.exec(f"for folder in /etc /run/systemd/resolve; do [ ! -d $folder ] || echo nameserver {nobody} >$folder/resolv.conf; done")
 
 
-@pytest.mark.parametrize("version", ["v1.23.6", "v1.25.3"])
-def test_a_cluster_of_an_old_version_is_created(managed, version):
+@pytest.mark.parametrize(("version", "system"), [("v1.23.6", EL), ("v1.25.3", UBUNTU)])
+def test_a_cluster_of_an_old_version_is_created(managed, version, system):
     images = (f"rough:{version}", "lab-cni:v1")
-    here = managed(2, images=images)
+    here = managed(*two_alike(system), images=images)
     here.apply(here.site.document(["m1"], ["m2"], images=images))
     here.ready(seconds=1200)
     assert versions(here.cluster()) == {version}
@@ -39,7 +46,7 @@ def test_a_cluster_of_an_old_version_is_created(managed, version):
 
 def test_an_upgrade_over_three_minors_needs_no_internet(managed):
     way = ("v1.29.4", "v1.30.3", "v1.31.4", "v1.32.3")
-    here = managed(2, images=(*(f"rough:{version}" for version in way), "lab-cni:v1"))
+    here = managed(*two_alike(UBUNTU), images=(*(f"rough:{version}" for version in way), "lab-cni:v1"))
     machines = here.site.lab.machines
     for machine in machines.values():
         drop_outbound_packets(machine)

@@ -7,6 +7,7 @@ from labkit.built_in import HELLO, assert_pods_connected, mirror_of
 from labkit.cluster import Cluster
 from labkit.manifests import ROOT
 from sealab import conda
+from sealab.debian import unpacked
 from sealab.machines.systems import SUDO_USER
 
 pytestmark = [
@@ -30,13 +31,34 @@ def here(mirror, module_site):
     return module_site(2, images=["hello:v1"])
 
 
-def test_one_command_makes_it_ready(here, mirror):
+def test_one_command_makes_it_ready_after_the_remedies_of_preflight(here, mirror):
     first, second = (machine.address for machine in here.lab.machines.values())
     settings = here.folder / "kubeadm.yaml"
     # This kubelet accepts cgroup v1 unasked, and has no field for it.
-    settings.write_text((ROOT / "hack/lab/kubeadm.yaml").read_text().replace("failCgroupV1: false", ""))
+    lab_settings = (ROOT / "hack/lab/kubeadm.yaml").read_text()
+    settings.write_text(lab_settings.replace("failCgroupV1: false", ""))
     hosts = ["--user", SUDO_USER, "--masters", first, "--nodes", second, "--config-file", str(settings)]
-    here.cli("run", f"kubernetes:{VERSION}", *hosts, "--mirror", mirror.url, "--timeout", "6m", *here.flags())
+    run = ("run", f"kubernetes:{VERSION}", *hosts, "--mirror", mirror.url, "--timeout", "6m", *here.flags())
+
+    refused = here.cli(*run, check=False)
+    assert refused.returncode == 3
+    assert "apt-get install conntrack" in refused.stderr
+    assert "dnf install conntrack-tools" in refused.stderr
+    assert "default-m1 has systemd-resolved and default-w1 does not" in refused.stderr
+
+    conntrack = (unpacked(["conntrack"]) / "usr/sbin/conntrack").read_bytes()
+    for machine in here.lab.machines.values():  # one of them has no package manager
+        machine.exec("install -m 755 /dev/stdin /usr/sbin/conntrack && conntrack --version", input=conntrack)
+    refused = here.cli(*run, check=False)
+    assert refused.returncode == 3
+    assert "set resolvConf" in refused.stderr
+    for machine in here.lab.machines.values():
+        machine.exec("test ! -e /etc/kubernetes")
+
+    for machine in here.lab.machines.values():
+        machine.exec(f"echo nameserver {here.lab.bridge_address} >/etc/pods.conf")
+    settings.write_text(lab_settings.replace("failCgroupV1: false", "resolvConf: /etc/pods.conf"))
+    here.cli(*run)
     cluster = Cluster(here.kubeconfig("default"))
     assert cluster.ready_nodes() == set(NODES)
     for node in cluster.get("nodes")["items"]:

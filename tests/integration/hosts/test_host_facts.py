@@ -201,6 +201,7 @@ async def test_the_resolvers_behind_systemd_resolved_are_found(m1):
     m1.file("/etc/resolv.conf").write_text("nameserver 127.0.0.53\noptions edns0\n")
     m1.file("/run/systemd/resolve/resolv.conf").write_text("nameserver 100.100.2.136\nnameserver fd00::1")
     assert (await m1.port().facts(FactsQuery())).nameservers == ("127.0.0.53", "100.100.2.136")
+    assert (await m1.port().facts(FactsQuery())).has_resolved
     assert (await m1.port().facts(FactsQuery(preflight=True))).pod_nameservers == ("100.100.2.136", "fd00::1")
 
 
@@ -208,6 +209,7 @@ async def test_the_resolvers_behind_systemd_resolved_are_found(m1):
 async def test_without_systemd_resolved_pods_get_the_resolvers_of_the_host(m1, text, found):
     m1.file("/etc/resolv.conf").write_text(text)
     assert (await m1.port().facts(FactsQuery(preflight=True))).pod_nameservers == found
+    assert not (await m1.port().facts(FactsQuery())).has_resolved
 
 
 async def test_the_facts_have_the_state_of_each_installed_unit(m1):

@@ -16,7 +16,7 @@ _SUPPLIED_BY_SCRIPTS = frozenset(
     {
         *("disk", "disk-kubelet", "disk-containerd", "noexec", "noexec-data"),
         *("kernel", "kernel-modules", "kernel-modules-forbidden", "namespaces", "cgroup", "cgroup-controllers"),
-        *("ipvs-kube-proxy", "ipvs-lvscare", "pod-resolver", "service-route", "route-ipv6"),
+        *("ipvs-kube-proxy", "ipvs-lvscare", "pod-resolver", "shared-resolver", "service-route", "route-ipv6"),
         *("tools", "kubeadm-tools"),
     }
 )

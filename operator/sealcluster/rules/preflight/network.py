@@ -15,16 +15,19 @@ from sealcluster.core.needs import SERVICE_ROUTE
 from sealcluster.core.reach import Endpoint, Link
 from sealcluster.core.view import ClusterView
 from sealcluster.pki.leaf_certificates import service_address
+from sealcluster.render.kubeadm.inputs import kubernetes_minor
 from sealcluster.rules.firewall import opening
 from sealcluster.rules.kubelet_settings import effective_setting
 from sealcluster.rules.preflight.links import is_new
 from sealcluster.rules.preflight.port_numbers import KUBELET_PORT, OPEN_THEM, REACH, describe, join_ports, member_ports
-from sealcluster.rules.preflight.report_line import ERROR, WARNING, Check
+from sealcluster.rules.preflight.report_line import CLUSTER, ERROR, WARNING, Check
 from sealcluster.rules.registry_tls import image_has_tls
 
 CONTROL_PLANE_PORTS = (2379, 2380, KUBELET_PORT, 10257, 10259)
 """The ports that a control-plane host needs besides spec.endpoint.port."""
 WORKER_PORTS = (KUBELET_PORT,)
+OWN_RESOLVER_SINCE = 31
+"""Kubernetes minor from which kubeadm looks for systemd-resolved on each host, and not only on the first one."""
 
 
 def checked_ports(spec: SealClusterSpec) -> tuple[int, ...]:
@@ -139,6 +142,34 @@ def _check_resolver_of_pods(view: ClusterView, host: HostView, facts: HostFacts)
         message=f"the host's resolv.conf {cause}",
         remedy=worded(
             "name only servers that pods can reach there, or put such a file on every host and set resolvConf to it in {}", KUBEADM_KUBELET
+        ),
+    )
+
+
+def _check_shared_resolver(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that the resolv.conf suits a new host which an old kubeadm chooses on the first one, for all kubelets."""
+    if not host.is_blank or view.rootfs is None or kubernetes_minor(view.version) >= OWN_RESOLVER_SINCE:
+        return
+    first = view.init_host or next(iter(view.control_plane), None)
+    if first is None or first.facts is None or first.facts.has_resolved == facts.has_resolved:
+        return
+    if effective_setting(view, host, "resolvConf") is not None:
+        return
+    if facts.has_resolved:
+        difference = f"{host.name} has systemd-resolved and {first.name} does not, so CoreDNS may forward to itself on {host.name}"
+    else:
+        difference = f"{first.name} has systemd-resolved and {host.name} does not, so no pod would start on {host.name}"
+    is_certain = not facts.has_resolved and not view.initialized  # a running cluster may have stored another file since
+    yield Check(
+        host.name,
+        "shared-resolver",
+        ok=False,
+        level=ERROR if is_certain else WARNING,
+        scope=CLUSTER,  # kubeadm init stores the path, so the first host must wait too
+        message=f"kubeadm {view.version} gives all kubelets the path of one resolv.conf; {difference}",
+        remedy=worded(
+            "put a file with name servers that pods can reach on every host, and set resolvConf to it in {}; or use Kubernetes v1.31 or later",
+            KUBEADM_KUBELET,
         ),
     )
 
@@ -306,6 +337,7 @@ NETWORK_CHECKS = (
     _check_node_address,
     _check_subnets,
     _check_resolver_of_pods,
+    _check_shared_resolver,
     _check_service_route,
     _check_control_plane_address,
     _check_connectivity,

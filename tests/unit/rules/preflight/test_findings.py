@@ -3,7 +3,7 @@
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import Disk, Owner
 from sealcluster.core.needs import COMMANDS
-from sealcluster.rules.preflight.checks import checks_of, clock_failures, preflight
+from sealcluster.rules.preflight.checks import checks_of, clock_failures, excluded, preflight
 from tables import table
 from unit.core import views
 from unit.rules.installed import (
@@ -79,6 +79,32 @@ def lacking(*commands):
 )
 def test_the_hosts_of_a_new_cluster(situation, expected):
     assert findings(NEW_CLUSTER, situation) == expected
+
+
+OLD_KUBEADM = {"images": (kubernetes("v1.30.9"),)}
+RESOLVED = {"has_resolved": True}
+
+
+@table(
+    "situations, expected",
+    {
+        "only the first host has it": ([NEW_CLUSTER, {"m1": RESOLVED}], ["w1 shared-resolver"]),
+        "only the worker has it": ([NEW_CLUSTER, {"w1": RESOLVED}], ["w1 shared-resolver?"]),
+        "both have it": ([NEW_CLUSTER, {"m1": RESOLVED, "w1": RESOLVED}], []),
+        "the first host does not answer": ([NEW_CLUSTER, {"m1": UNREACHABLE, "w1": RESOLVED}], []),
+        "kubeadm looks on each host": ([NEW_CLUSTER, {"m1": RESOLVED, "images": (kubernetes("v1.31.0"),)}], []),
+        "the spec names a file": ([NEW_CLUSTER, {"m1": RESOLVED, "spec": {"kubeadm": {"kubelet": {"resolvConf": "/etc/pods.conf"}}}}], []),
+        "the cluster runs": ([{"m1": RESOLVED, "w1": BLANK}], ["w1 shared-resolver?"]),
+        "the worker has joined": ([{"m1": RESOLVED}], []),
+    },
+)
+def test_an_old_kubeadm_needs_systemd_resolved_on_all_hosts_or_on_none(situations, expected):
+    assert findings(OLD_KUBEADM, *situations) == expected
+
+
+def test_the_first_host_waits_with_a_host_that_its_resolver_would_not_suit():
+    checks = preflight(view_of(OLD_KUBEADM, NEW_CLUSTER, {"m1": RESOLVED}))
+    assert excluded(checks, ["m1", "w1"]) == {"m1", "w1"}
 
 
 PREPARING = CLAIMED | {"entry": {"preparing": True}}

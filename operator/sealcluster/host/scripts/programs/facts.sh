@@ -54,6 +54,7 @@ section resolv
 for f in "$R/etc/resolv.conf" "$R/run/systemd/resolve/resolv.conf"; do
 	[ ! -f "$f" ] || print_lines "$f"
 done 2>/dev/null
+[ ! -f "$R/run/systemd/resolve/resolv.conf" ] || section resolved
 section manifests
 for f in "$R"/etc/kubernetes/manifests/*; do
 	[ -f "$f" ] && printf '%s\n' "${f##*/}"
