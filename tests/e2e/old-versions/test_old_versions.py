@@ -22,9 +22,9 @@ def versions(cluster):
     return kubelets | {pod["spec"]["containers"][0]["image"].rpartition(":")[2] for pod in pods}
 
 
-def two_alike(system):
+def two_alike(system, **options):
     """Before v1.31, kubeadm gives all hosts the resolv.conf that suits the first one. `test_oldest_built_in.py` mixes the systems."""
-    return [MachineSpec(name, system=system) for name in ("m1", "m2")]
+    return [MachineSpec(name, system=system, **options) for name in ("m1", "m2")]
 
 
 def drop_outbound_packets(machine):
@@ -46,7 +46,8 @@ def test_a_cluster_of_an_old_version_is_created(managed, version, system):
 
 def test_an_upgrade_over_three_minors_needs_no_internet(managed):
     way = ("v1.29.4", "v1.30.3", "v1.31.4", "v1.32.3")
-    here = managed(*two_alike(UBUNTU), images=(*(f"rough:{version}" for version in way), "lab-cni:v1"))
+    hosts = two_alike(UBUNTU, disk_gib=12)  # the first one holds the images of all four versions
+    here = managed(*hosts, images=(*(f"rough:{version}" for version in way), "lab-cni:v1"))
     machines = here.site.lab.machines
     for machine in machines.values():
         drop_outbound_packets(machine)
