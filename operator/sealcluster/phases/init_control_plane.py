@@ -34,6 +34,7 @@ from sealcluster.rules.init_control_plane import init_digest, rootfs_digests, st
 from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs
 from sealcluster.rules.kubelet_settings import kubelet_patches, patched_node_inputs
 from sealcluster.rules.names import running_job
+from sealcluster.rules.preflight.network import host_without_first_resolver
 from sealcluster.rules.pull_container_images import pulled_or_failed
 from sealcluster.rules.unrecorded_cluster import unrecorded_cluster_problem
 
@@ -106,6 +107,8 @@ class InitControlPlane(Phase):
             return waits.ITS_HOSTS_FILE
         if not pulled_or_failed(view, host):
             return waits.ITS_CONTAINER_IMAGES
+        if other := host_without_first_resolver(view):
+            return waits.for_person(f"{other.name} to pass preflight", other.name)
         return None
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:

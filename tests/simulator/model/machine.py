@@ -25,6 +25,7 @@ from simulator.model.units import Units
 API_SERVER_CRASHES = b"# crashes\n"
 """Ends the manifest of an API server that cannot start."""
 MANIFESTS = "/etc/kubernetes/manifests"
+RESOLVED_FILE = "/run/systemd/resolve/resolv.conf"
 PKI = "/etc/kubernetes/pki"
 KUBELET_FLAGS = "/var/lib/kubelet/kubeadm-flags.env"
 KUBELET_CONF = "/etc/kubernetes/kubelet.conf"

@@ -18,6 +18,8 @@ from sealcluster.pki.leaf_certificates import service_address
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
 from sealcluster.rules.firewall import opening
 from sealcluster.rules.kubelet_settings import effective_setting
+from sealcluster.rules.preflight.deferred import awaits_scripts
+from sealcluster.rules.preflight.disk import kubelet_settings_of_image
 from sealcluster.rules.preflight.links import is_new
 from sealcluster.rules.preflight.port_numbers import KUBELET_PORT, OPEN_THEM, REACH, describe, join_ports, member_ports
 from sealcluster.rules.preflight.report_line import CLUSTER, ERROR, WARNING, Check
@@ -126,7 +128,7 @@ def _check_resolver(view: ClusterView, host: HostView, facts: HostFacts, field: 
 def _check_resolver_of_pods(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
     """Check that CoreDNS can run on a new host. It ends if it has no name server to forward to, or if it would forward to itself."""
     kubeadm = view.spec.kubeadm
-    has_own_file = effective_setting(view, host, "resolvConf") is not None
+    has_own_file = effective_setting(view, host, "resolvConf", kubelet_settings_of_image(view)) is not None
     lacks_coredns = not {"addon", "addon/coredns"}.isdisjoint(map(str, kubeadm.init.get("skipPhases") or ()))
     if not host.is_blank or facts.pod_nameservers is None or has_own_file or lacks_coredns:
         return
@@ -148,18 +150,22 @@ def _check_resolver_of_pods(view: ClusterView, host: HostView, facts: HostFacts)
 
 def _check_shared_resolver(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
     """Check that the resolv.conf suits a new host which an old kubeadm chooses on the first one, for all kubelets."""
-    if not host.is_blank or view.rootfs is None or kubernetes_minor(view.version) >= OWN_RESOLVER_SINCE:
+    awaits_init = not view.initialized and not view.adopted and not view.joined(host)
+    if not (host.is_blank or awaits_init):
+        return
+    if view.rootfs is None or kubernetes_minor(view.version) >= OWN_RESOLVER_SINCE:
         return
     first = view.init_host or next(iter(view.control_plane), None)
     if first is None or first.facts is None or first.facts.has_resolved == facts.has_resolved:
         return
-    if effective_setting(view, host, "resolvConf") is not None:
+    if effective_setting(view, host, "resolvConf", kubelet_settings_of_image(view)) is not None:
         return
     if facts.has_resolved:
         difference = f"{host.name} has systemd-resolved and {first.name} does not, so CoreDNS may forward to itself on {host.name}"
     else:
         difference = f"{first.name} has systemd-resolved and {host.name} does not, so no pod would start on {host.name}"
-    is_certain = not facts.has_resolved and not view.initialized  # a running cluster may have stored another file since
+    # A running cluster may have stored another file since, and a script may still change the first host.
+    is_certain = not facts.has_resolved and not view.initialized and not awaits_scripts(view, first)
     yield Check(
         host.name,
         "shared-resolver",
@@ -172,6 +178,15 @@ def _check_shared_resolver(view: ClusterView, host: HostView, facts: HostFacts) 
             KUBEADM_KUBELET,
         ),
     )
+
+
+def host_without_first_resolver(view: ClusterView) -> HostView | None:
+    """Return a host that lacks the resolv.conf which `kubeadm init` would store now.
+
+    The check alone prevents only claims. Host scripts defer it beyond those, and another host may become the first one.
+    """
+    lacking = (host for host in view.desired if host.facts is not None and not host.facts.has_resolved)
+    return next((host for host in lacking if any(_check_shared_resolver(view, host, host.facts))), None)
 
 
 def _lacks_default_route(view: ClusterView, facts: HostFacts) -> bool:

@@ -83,6 +83,9 @@ def test_the_hosts_of_a_new_cluster(situation, expected):
 
 OLD_KUBEADM = {"images": (kubernetes("v1.30.9"),)}
 RESOLVED = {"has_resolved": True}
+OWN_FILE = {"etc/kubeadm.yml": "kind: KubeletConfiguration\nresolvConf: /etc/pods.conf"}
+SELECTED = {"dns": "other"}
+SCRIPT = {"spec": {"hostScripts": [{"name": "dns", "hostSelector": SELECTED, "script": "systemctl disable --now systemd-resolved"}]}}
 
 
 @table(
@@ -94,6 +97,12 @@ RESOLVED = {"has_resolved": True}
         "the first host does not answer": ([NEW_CLUSTER, {"m1": UNREACHABLE, "w1": RESOLVED}], []),
         "kubeadm looks on each host": ([NEW_CLUSTER, {"m1": RESOLVED, "images": (kubernetes("v1.31.0"),)}], []),
         "the spec names a file": ([NEW_CLUSTER, {"m1": RESOLVED, "spec": {"kubeadm": {"kubelet": {"resolvConf": "/etc/pods.conf"}}}}], []),
+        "the image names a file": ([NEW_CLUSTER, {"m1": RESOLVED, "images": (kubernetes("v1.30.9", small_files=OWN_FILE),)}], []),
+        "a script may change the first host": (
+            [NEW_CLUSTER, {"m1": RESOLVED | {"spec": {"labels": SELECTED}}}, SCRIPT],
+            ["w1 shared-resolver?"],
+        ),
+        "the worker is claimed": ([NEW_CLUSTER, {"m1": RESOLVED, "w1": CLAIMED}], ["w1 shared-resolver"]),
         "the cluster runs": ([{"m1": RESOLVED, "w1": BLANK}], ["w1 shared-resolver?"]),
         "the worker has joined": ([{"m1": RESOLVED}], []),
     },
