@@ -185,8 +185,12 @@ def host_without_first_resolver(view: ClusterView) -> HostView | None:
 
     The check alone prevents only claims. Host scripts defer it beyond those, and another host may become the first one.
     """
-    lacking = (host for host in view.desired if host.facts is not None and not host.facts.has_resolved)
-    return next((host for host in lacking if any(_check_shared_resolver(view, host, host.facts))), None)
+    for host in view.desired:
+        if host.facts is None or host.facts.has_resolved:
+            continue
+        if any(_check_shared_resolver(view, host, host.facts)):
+            return host
+    return None
 
 
 def _lacks_default_route(view: ClusterView, facts: HostFacts) -> bool:
