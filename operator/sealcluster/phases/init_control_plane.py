@@ -34,7 +34,7 @@ from sealcluster.rules.init_control_plane import init_digest, rootfs_digests, st
 from sealcluster.rules.kubeadm_inputs import api_server_files, cluster_inputs
 from sealcluster.rules.kubelet_settings import kubelet_patches, patched_node_inputs
 from sealcluster.rules.names import running_job
-from sealcluster.rules.preflight.network import host_without_first_resolver
+from sealcluster.rules.preflight.shared_resolver import booting_host_that_may_lack_resolver, lacking_first_resolver
 from sealcluster.rules.pull_container_images import pulled_or_failed
 from sealcluster.rules.unrecorded_cluster import unrecorded_cluster_problem
 
@@ -42,6 +42,7 @@ KUBEADM_INIT = ActionType("init", "initialise the control plane", Stops.NOTHING)
 RECORD = ActionType("record", "record the new cluster", Stops.NOTHING)
 RESET = ActionType("reset", "clean up after the failed attempt", Stops.NOTHING)
 WHY = "the cluster does not exist"
+SUITABLE_RESOLVER = waits.for_person("a resolv.conf that suits all hosts")
 
 
 class InitControlPlane(Phase):
@@ -66,7 +67,8 @@ class InitControlPlane(Phase):
         action = self._next_action(view)
         if action is None:
             return PhasePlan(total=1)
-        return PhasePlan((action,), total=1)
+        problems = _resolver_problems(view) if action.waiting_for is SUITABLE_RESOLVER else ()
+        return PhasePlan((action,), problems, total=1)
 
     def permit_of(self, view: ClusterView, action: Action) -> Permit:
         """Return the action's permit. A first success is recorded during a hold too, because only then can the hosts confirm the records."""
@@ -107,8 +109,10 @@ class InitControlPlane(Phase):
             return waits.ITS_HOSTS_FILE
         if not pulled_or_failed(view, host):
             return waits.ITS_CONTAINER_IMAGES
-        if other := host_without_first_resolver(view):
-            return waits.for_person(f"{other.name} to pass preflight", other.name)
+        if lacking_first_resolver(view):
+            return SUITABLE_RESOLVER
+        if other := booting_host_that_may_lack_resolver(view, host):
+            return waits.for_connection(f"{other.name} to return from its reboot", other.name)
         return None
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
@@ -243,6 +247,16 @@ def _existing_cluster(view: ClusterView) -> Problem | None:
         if view.belongs_to_lost_control_plane(host):
             return _not_lost_problem(host)
     return unrecorded_cluster_problem(view)
+
+
+def _resolver_problems(view: ClusterView) -> tuple[Problem, ...]:
+    """Return a problem for each host that lacks the first one's resolv.conf, unless preflight reports it or a script may still solve it."""
+    if any(host.preparing for host in view.desired):
+        return ()
+    unreported = [check for check in lacking_first_resolver(view) if not check.blocks]
+    return tuple(
+        Problem(check.reason, check.message, phase=InitControlPlane.name, remedy=check.remedy, cluster=True) for check in unreported
+    )
 
 
 def _not_lost_problem(host: HostView) -> Problem:

@@ -5,12 +5,34 @@ from dataclasses import replace
 
 import pytest
 
-from sim.simulate import cluster, simulate
+from sealcluster.phases.init_control_plane import SUITABLE_RESOLVER
+from sim.simulate import rows, simulate
 from sim.updates.common import images, push
-from simulator.model.machine import RESOLVED_FILE
+from simulator import specs
+from simulator.model.machine import REBOOT_REQUEST, RESOLVED_FILE
 
 VERSION = "v1.30.3"
 SCRIPT = {"name": "motd", "script": "set -e\necho hello >> /etc/motd"}
+REBOOTS = {"name": "kernel", "script": f"set -e\ntouch {REBOOT_REQUEST}"}
+
+
+def give_resolved(sim, name):
+    push(sim, VERSION)
+    sim.machine(name).files.write(RESOLVED_FILE, b"nameserver 10.0.0.2\n")
+
+
+def assert_held(sim, first):
+    assert not any("kubeadm-init" in steps for steps in sim.work().values())
+    (problem,) = (problem for problem in sim.last.problems if f"{first} has systemd-resolved and w1 does not" in problem.message)
+    assert "set resolvConf" in problem.remedy
+
+
+def only_on(name, script):
+    return script | {"hostSelector": {"host": name}}
+
+
+def cluster(*names, **more):
+    return specs.spec(hosts=[row | {"labels": {"host": row["name"]}} for row in rows(*names)], images=images(VERSION), **more)
 
 
 @pytest.mark.parametrize(
@@ -18,6 +40,7 @@ SCRIPT = {"name": "motd", "script": "set -e\necho hello >> /etc/motd"}
     [
         pytest.param(["m1"], [], id="nothing else"),
         pytest.param(["m1"], [SCRIPT], id="a host script defers the check"),
+        pytest.param(["m1"], [only_on("w1", REBOOTS)], id="the worker reboots"),
         pytest.param(["m1", "m2"], [], id="the second host becomes the first"),
     ],
 )
@@ -25,14 +48,59 @@ def test_the_creation_waits_until_the_spec_names_a_file(control_plane, scripts):
     *too_small, first = control_plane
 
     async def scenario(sim):
-        push(sim, VERSION)
-        sim.machine(first).files.write(RESOLVED_FILE, b"nameserver 10.0.0.2\n")
+        give_resolved(sim, first)
         for machine in map(sim.machine, too_small):
             machine.hardware = replace(machine.hardware, cpus=1)
         await asyncio.sleep(400)
-        assert not any("kubeadm-init" in steps for steps in sim.work().values())
-        assert any(f"{first} has systemd-resolved and w1 does not" in problem.message for problem in sim.last.problems)
+        assert_held(sim, first)
 
-        await sim.apply(cluster(first, "w1", images=images(VERSION), hostScripts=scripts, kubeadm={"kubelet": {"resolvConf": ""}}), 900)
+        await sim.apply(cluster(first, "w1", hostScripts=scripts, kubeadm={"kubelet": {"resolvConf": ""}}), 900)
 
-    simulate(cluster(*control_plane, "w1", images=images(VERSION), hostScripts=scripts), scenario)
+    simulate(cluster(*control_plane, "w1", hostScripts=scripts), scenario)
+
+
+def test_the_remedy_stays_after_an_edit_of_a_script():
+    async def scenario(sim):
+        give_resolved(sim, "m1")
+        await asyncio.sleep(400)
+        edited = SCRIPT | {"script": "set -e\necho welcome >> /etc/motd"}
+        sim.submit(cluster("m1", "w1", hostScripts=[edited]))
+        await asyncio.sleep(400)
+        assert_held(sim, "m1")
+
+    simulate(cluster("m1", "w1", hostScripts=[SCRIPT]), scenario)
+
+
+def test_a_later_host_with_the_file_does_not_hold_the_first_one_while_that_runs_a_script():
+    async def scenario(sim):
+        give_resolved(sim, "m2")
+        await sim.settled(1200)
+        assert "kubeadm-init" in sim.work()["m1"]
+
+    simulate(cluster("m1", "m2", "w1", hostScripts=[only_on("m1", REBOOTS)]), scenario)
+
+
+def test_the_creation_goes_on_when_a_first_host_without_the_file_returns():
+    async def scenario(sim):
+        give_resolved(sim, "m2")
+        sim.model.power_off(sim.machine("m1"))
+        await asyncio.sleep(400)
+        assert_held(sim, "m2")
+
+        sim.model.power_on(sim.machine("m1"))
+        await sim.settled(1200)
+        assert "kubeadm-init" in sim.work()["m1"]
+
+    simulate(cluster("m1", "m2", "w1"), scenario)
+
+
+def test_no_problem_is_reported_while_a_script_may_still_solve_it():
+    async def scenario(sim):
+        give_resolved(sim, "m1")
+        report = await sim.until(
+            lambda report: any(action.waiting_for is SUITABLE_RESOLVER for action in report.plans["init-control-plane"].actions)
+        )
+        assert report.problems == ()
+
+    slow = {"name": "dns", "script": "set -e\nsleep 500"}
+    simulate(cluster("m1", "w1", hostScripts=[only_on("w1", slow)]), scenario)

@@ -15,21 +15,18 @@ from sealcluster.core.needs import SERVICE_ROUTE
 from sealcluster.core.reach import Endpoint, Link
 from sealcluster.core.view import ClusterView
 from sealcluster.pki.leaf_certificates import service_address
-from sealcluster.render.kubeadm.inputs import kubernetes_minor
 from sealcluster.rules.firewall import opening
 from sealcluster.rules.kubelet_settings import effective_setting
-from sealcluster.rules.preflight.deferred import awaits_scripts
 from sealcluster.rules.preflight.disk import kubelet_settings_of_image
 from sealcluster.rules.preflight.links import is_new
 from sealcluster.rules.preflight.port_numbers import KUBELET_PORT, OPEN_THEM, REACH, describe, join_ports, member_ports
-from sealcluster.rules.preflight.report_line import CLUSTER, ERROR, WARNING, Check
+from sealcluster.rules.preflight.report_line import ERROR, WARNING, Check
+from sealcluster.rules.preflight.shared_resolver import check_shared_resolver
 from sealcluster.rules.registry_tls import image_has_tls
 
 CONTROL_PLANE_PORTS = (2379, 2380, KUBELET_PORT, 10257, 10259)
 """The ports that a control-plane host needs besides spec.endpoint.port."""
 WORKER_PORTS = (KUBELET_PORT,)
-OWN_RESOLVER_SINCE = 31
-"""Kubernetes minor from which kubeadm looks for systemd-resolved on each host, and not only on the first one."""
 
 
 def checked_ports(spec: SealClusterSpec) -> tuple[int, ...]:
@@ -146,51 +143,6 @@ def _check_resolver_of_pods(view: ClusterView, host: HostView, facts: HostFacts)
             "name only servers that pods can reach there, or put such a file on every host and set resolvConf to it in {}", KUBEADM_KUBELET
         ),
     )
-
-
-def _check_shared_resolver(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Check that the resolv.conf suits a new host which an old kubeadm chooses on the first one, for all kubelets."""
-    awaits_init = not view.initialized and not view.adopted and not view.joined(host)
-    if not (host.is_blank or awaits_init):
-        return
-    if view.rootfs is None or kubernetes_minor(view.version) >= OWN_RESOLVER_SINCE:
-        return
-    first = view.init_host or next(iter(view.control_plane), None)
-    if first is None or first.facts is None or first.facts.has_resolved == facts.has_resolved:
-        return
-    if effective_setting(view, host, "resolvConf", kubelet_settings_of_image(view)) is not None:
-        return
-    if facts.has_resolved:
-        difference = f"{host.name} has systemd-resolved and {first.name} does not, so CoreDNS may forward to itself on {host.name}"
-    else:
-        difference = f"{first.name} has systemd-resolved and {host.name} does not, so no pod would start on {host.name}"
-    # A running cluster may have stored another file since, and a script may still change the first host.
-    is_certain = not facts.has_resolved and not view.initialized and not awaits_scripts(view, first)
-    yield Check(
-        host.name,
-        "shared-resolver",
-        ok=False,
-        level=ERROR if is_certain else WARNING,
-        scope=CLUSTER,  # kubeadm init stores the path, so the first host must wait too
-        message=f"kubeadm {view.version} gives all kubelets the path of one resolv.conf; {difference}",
-        remedy=worded(
-            "put a file with name servers that pods can reach on every host, and set resolvConf to it in {}; or use Kubernetes v1.31 or later",
-            KUBEADM_KUBELET,
-        ),
-    )
-
-
-def host_without_first_resolver(view: ClusterView) -> HostView | None:
-    """Return a host that lacks the resolv.conf which `kubeadm init` would store now.
-
-    The check alone prevents only claims. Host scripts defer it beyond those, and another host may become the first one.
-    """
-    for host in view.desired:
-        if host.facts is None or host.facts.has_resolved:
-            continue
-        if any(_check_shared_resolver(view, host, host.facts)):
-            return host
-    return None
 
 
 def _lacks_default_route(view: ClusterView, facts: HostFacts) -> bool:
@@ -356,7 +308,7 @@ NETWORK_CHECKS = (
     _check_node_address,
     _check_subnets,
     _check_resolver_of_pods,
-    _check_shared_resolver,
+    check_shared_resolver,
     _check_service_route,
     _check_control_plane_address,
     _check_connectivity,
