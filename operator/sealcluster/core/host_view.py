@@ -13,7 +13,7 @@ from sealcluster.core.data_markers import missing_data
 from sealcluster.core.drains import Purpose, drained_for
 from sealcluster.core.errors import RefusedKey
 from sealcluster.core.facts import HostFacts, JournalEntry
-from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB, ROOTFS_PARTS_JOB
+from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, JOIN_JOB, ROOTFS_PARTS_JOB
 from sealcluster.core.plan import Problem
 from sealcluster.core.reuse import cached_property, with_clocks
 from sealcluster.core.state import InventoryEntry, Outage, Step, Treatment
@@ -166,15 +166,30 @@ class HostView:
     def preparing(self) -> bool:
         """True while its installation waits for its host scripts. Old records may say so of a host that has joined since."""
         is_marked = self.entry is not None and self.entry.preparing
-        return is_marked and not self.leaving and not self.has_begun_to_join
+        return is_marked and not self.leaving and not self.is_past_preparation
 
     @property
     def has_begun_to_join(self) -> bool:
         """True if kubeadm runs on the host, or has made it a member or part of one."""
+        has_kubelet_conf = self.facts is not None and bool(self.facts.kubelet_server)
+        return has_kubelet_conf or self._shows_work_of_kubeadm
+
+    @property
+    def is_past_preparation(self) -> bool:
+        """True once a host script can no longer run before kubeadm, and so needs the care of a rollout.
+
+        A control-plane host gets its kubelet.conf ahead of kubeadm, with its certificates. That file counts only if the journal is lost.
+        """
+        if self.was_control_plane and self.done(CLAIM_JOB):
+            return self._shows_work_of_kubeadm
+        return self.has_begun_to_join
+
+    @property
+    def _shows_work_of_kubeadm(self) -> bool:
         if self.facts is None:
             return False
         kubeadm_runs = any(job.state == "running" and job.step in (INIT_JOB, JOIN_JOB) for job in self.facts.jobs.values())
-        return self._member or kubeadm_runs or bool(self.facts.kubelet_server) or "etcd.yaml" in self.facts.manifests
+        return self._member or kubeadm_runs or "etcd.yaml" in self.facts.manifests
 
     @property
     def is_blank(self) -> bool:

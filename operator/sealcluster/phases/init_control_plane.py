@@ -251,9 +251,9 @@ def _existing_cluster(view: ClusterView) -> Problem | None:
 
 def _resolver_problems(view: ClusterView) -> tuple[Problem, ...]:
     """Return a problem for each host that lacks the first one's resolv.conf, unless preflight reports it or a script may still solve it."""
-    if any(host.preparing for host in view.desired):
+    if any(host.preparing for host in view.control_plane):  # it may become the first one
         return ()
-    unreported = [check for check in lacking_first_resolver(view) if not check.blocks]
+    unreported = [check for check in lacking_first_resolver(view) if not check.blocks and not view.hosts[check.host].preparing]
     return tuple(
         Problem(check.reason, check.message, phase=InitControlPlane.name, remedy=check.remedy, cluster=True) for check in unreported
     )

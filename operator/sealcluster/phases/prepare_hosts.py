@@ -52,7 +52,7 @@ class PrepareHosts(Phase):
         if host.facts is None:
             if host.preparing:
                 yield self._finish(host, waits.ITS_ANSWER)
-        elif host.has_begun_to_join:
+        elif host.is_past_preparation:
             if _is_marked(host):  # the records are from a backup
                 yield self._finish(host, None)
         elif not _is_claimed(view, host):

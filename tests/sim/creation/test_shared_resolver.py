@@ -5,11 +5,12 @@ from dataclasses import replace
 
 import pytest
 
+from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.phases.init_control_plane import SUITABLE_RESOLVER
 from sim.simulate import rows, simulate
 from sim.updates.common import images, push
 from simulator import specs
-from simulator.model.machine import REBOOT_REQUEST, RESOLVED_FILE
+from simulator.model.machine import KUBELET_CONF, REBOOT_REQUEST, RESOLVED_FILE
 
 VERSION = "v1.30.3"
 SCRIPT = {"name": "motd", "script": "set -e\necho hello >> /etc/motd"}
@@ -104,3 +105,32 @@ def test_no_problem_is_reported_while_a_script_may_still_solve_it():
 
     slow = {"name": "dns", "script": "set -e\nsleep 500"}
     simulate(cluster("m1", "w1", hostScripts=[only_on("w1", slow)]), scenario)
+
+
+@pytest.mark.parametrize("control_plane", [["m1"], ["m1", "m2", "m3"]])
+def test_a_script_that_brings_the_named_file_runs_before_kubeadm_although_the_hosts_have_their_certificates(control_plane):
+    async def scenario(sim):
+        for name in control_plane:
+            give_resolved(sim, name)
+        await asyncio.sleep(700)
+        assert_held(sim, "m1")
+        assert all(sim.machine(name).files.exists(KUBELET_CONF) for name in control_plane)
+
+        brings_file = {"name": "pods", "script": "set -e\necho nameserver 10.0.0.2 >> /etc/pods.conf"}
+        setting = {"kubelet": {"resolvConf": "/etc/pods.conf"}}
+        await sim.apply(cluster(*control_plane, "w1", hostScripts=[SCRIPT, brings_file], kubeadm=setting), 1800)
+        for name, steps in sim.work().items():
+            assert next(step for step in steps if step in ("host-script:pods", INIT_JOB, JOIN_JOB)) == "host-script:pods", name
+
+    simulate(cluster(*control_plane, "w1", hostScripts=[SCRIPT]), scenario)
+
+
+def test_the_failing_script_of_another_worker_does_not_hide_the_remedy():
+    async def scenario(sim):
+        give_resolved(sim, "m2")
+        sim.machine("w2").files.write(RESOLVED_FILE, b"nameserver 10.0.0.2\n")
+        sim.model.power_off(sim.machine("m1"))
+        await asyncio.sleep(700)
+        assert_held(sim, "m2")
+
+    simulate(cluster("m1", "m2", "w1", "w2", hostScripts=[only_on("w2", {"name": "fails", "script": "exit 1"})]), scenario)

@@ -84,6 +84,24 @@ def test_a_new_entry(host, situation, preparing):
     assert ask(new_entry, "m2", WITH_SCRIPTS, {"m2": host}, situation) == replace(ENTRY, **OF_SPEC, preparing=preparing)
 
 
+NOT_JOINED = {"ran": {"kubeadm-join": None, "kubeadm-init": None}, "manifests": frozenset(), "kubelet_server": "https://10.0.0.11:6443"}
+
+
+@table(
+    "name, host, preparing",
+    {
+        "a control-plane host has only its certificates": ("m1", {}, True),
+        "its journal is lost": ("m1", {"ran": {"claim": None}}, False),
+        "it has an etcd member": ("m1", {"manifests": frozenset({"etcd.yaml"})}, False),
+        "it has joined": ("m1", {"ran": {"kubeadm-join": "digest"}}, False),
+        "a worker has a kubelet.conf": ("w1", {}, False),
+    },
+)
+def test_the_mark_of_a_preparation_counts_until_kubeadm_has_begun(name, host, preparing):
+    view = view_of({name: NOT_JOINED | {"entry": {"preparing": True}}}, {name: host})
+    assert view.hosts[name].preparing is preparing
+
+
 REGISTRY_ROLE = {"spec": {"roles": ["worker", "registry"]}}
 
 

@@ -34,6 +34,9 @@ def check_shared_resolver(view: ClusterView, host: HostView, facts: HostFacts) -
         difference = f"{first.name} has systemd-resolved and {host.name} does not, so no pod would start on {host.name}"
     # A running cluster may have stored another file since, and a script may still change the first host.
     is_choice_known = not view.initialized and first is listed_first and not awaits_scripts(view, first)
+    remedy = "put a file with name servers that pods can reach on every host, and set resolvConf to it in {}"
+    if not view.rebuilding:  # a rebuild keeps the version of its backup
+        remedy += "; or use Kubernetes v1.31 or later"
     yield Check(
         host.name,
         "shared-resolver",
@@ -41,10 +44,7 @@ def check_shared_resolver(view: ClusterView, host: HostView, facts: HostFacts) -
         level=ERROR if is_choice_known and not facts.has_resolved else WARNING,
         scope=CLUSTER,  # kubeadm init stores the path, so the first host must wait too
         message=f"kubeadm {view.version} gives all kubelets the path of one resolv.conf; {difference}",
-        remedy=worded(
-            "put a file with name servers that pods can reach on every host, and set resolvConf to it in {}; or use Kubernetes v1.31 or later",
-            KUBEADM_KUBELET,
-        ),
+        remedy=worded(remedy, KUBEADM_KUBELET),
     )
 
 

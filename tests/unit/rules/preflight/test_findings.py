@@ -111,6 +111,13 @@ def test_an_old_kubeadm_needs_systemd_resolved_on_all_hosts_or_on_none(situation
     assert findings(OLD_KUBEADM, *situations) == expected
 
 
+@table("state, is_offered", {"a creation": ({}, True), "a rebuild": ({"rebuild": "snapshot"}, False)})
+def test_a_newer_version_is_a_remedy_for_mixed_resolvers_only_if_it_can_be_chosen(state, is_offered):
+    checks = preflight(view_of(OLD_KUBEADM, NEW_CLUSTER, {"m1": RESOLVED, "state": state}))
+    (check,) = (check for check in checks if check.id == "shared-resolver")
+    assert ("v1.31 or later" in check.remedy) is is_offered
+
+
 def test_the_first_host_waits_with_a_host_that_its_resolver_would_not_suit():
     checks = preflight(view_of(OLD_KUBEADM, NEW_CLUSTER, {"m1": RESOLVED}))
     assert excluded(checks, ["m1", "w1"]) == {"m1", "w1"}
