@@ -189,7 +189,8 @@ class HostView:
         if self.facts is None:
             return False
         kubeadm_runs = any(job.state == "running" and job.step in (INIT_JOB, JOIN_JOB) for job in self.facts.jobs.values())
-        return self._member or kubeadm_runs or "etcd.yaml" in self.facts.manifests
+        has_control_plane = "etcd.yaml" in self.facts.manifests or "kube-apiserver.yaml" in self.facts.manifests
+        return self._member or kubeadm_runs or has_control_plane
 
     @property
     def is_blank(self) -> bool:

@@ -12,10 +12,12 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import CLAIM_JOB, HOST_SCRIPT_JOBS, UNDO_JOIN_JOB
 from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
+from sealcluster.core.unknown import UNKNOWN
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
+from sealcluster.rules.host_removal import member_of
 from sealcluster.rules.host_scripts import due_host_scripts, host_scripts, job_of_script, unusable_scripts
 from sealcluster.rules.join import must_reset
 from sealcluster.rules.names import PREPARE_HOSTS
@@ -59,7 +61,7 @@ class PrepareHosts(Phase):
             yield from self._scripts(view, host, waits.for_step("its claim", "claim", host.name))
         elif host.preparing:
             yield from self._preparation(view, host)
-        elif due_host_scripts(view, host) and _can_be_held(host):
+        elif due_host_scripts(view, host) and _can_be_held(view, host):
             yield Action(self.name, BEGIN, host.name, why="they have changed, and it has not joined yet")
 
     def _preparation(self, view: ClusterView, host: HostView) -> Iterator[Action]:
@@ -112,8 +114,10 @@ def _is_claimed(view: ClusterView, host: HostView) -> bool:
     return host.entry.machine_id == host.facts.machine_id and view.owns(host) and host.done(CLAIM_JOB)
 
 
-def _can_be_held(host: HostView) -> bool:
+def _can_be_held(view: ClusterView, host: HostView) -> bool:
     """Return False while a failed join has to be undone, and for a former member: its scripts need their approval and window."""
+    if member_of(view, host) not in (None, UNKNOWN):  # etcd allows one learner, so it would keep other hosts from joining
+        return False
     return not must_reset(host) and not host.done(UNDO_JOIN_JOB) and not host.foreign
 
 

@@ -17,6 +17,8 @@ from sealcluster.status.warnings import warnings
 from sim.simulate import NUMBERS, job_runs, rows, simulate
 from sim.updates.test_operating_system import boots, drains
 from simulator import specs
+from simulator.model import kubeadm
+from simulator.model.execution import Failed
 from simulator.model.machine import ETCD_DATA, KUBELET_CONF, REBOOT_REQUEST, Machine
 from simulator.simulation import released
 
@@ -98,6 +100,29 @@ def test_control_plane_hosts_reboot_for_each_script_before_the_cluster_exists_an
         assert boots(sim, "m1", "m2", "m3") == [5, 5, 5]
 
     simulate(spec("1"), scenario)
+
+
+def test_a_failing_script_does_not_keep_the_learner_of_a_failed_join_in_the_way_of_other_hosts(monkeypatch):
+    start_member = kubeadm._start_member
+    failed = []
+
+    async def fail_once(run, *arguments):
+        if not failed:
+            failed.append(run.machine.name)
+            raise Failed(1, "error execution phase etcd-join")
+        await start_member(run, *arguments)
+
+    async def scenario(sim):
+        await sim.until(lambda _: bool(failed))
+        sim.submit(cluster(script("cure", "exit 1"), hosts="m1 m2 m3", gpus=failed[0]))
+        (other,) = {"m2", "m3"}.difference(failed)
+        await sim.until(lambda _: other in sim.voters(), 900)
+        await sim.apply(cluster(hosts="m1 m2 m3"))
+
+    monkeypatch.setattr(kubeadm, "_start_member", fail_once)
+    for seed in range(6):
+        failed.clear()
+        simulate(cluster(hosts="m1 m2 m3"), scenario, seed=seed)
 
 
 IN_USE = {

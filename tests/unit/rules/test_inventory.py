@@ -93,6 +93,7 @@ NOT_JOINED = {"ran": {"kubeadm-join": None, "kubeadm-init": None}, "manifests": 
         "a control-plane host has only its certificates": ("m1", {}, True),
         "its journal is lost": ("m1", {"ran": {"claim": None}}, False),
         "it has an etcd member": ("m1", {"manifests": frozenset({"etcd.yaml"})}, False),
+        "it has an API server": ("m1", {"manifests": frozenset({"kube-apiserver.yaml"})}, False),
         "it has joined": ("m1", {"ran": {"kubeadm-join": "digest"}}, False),
         "a worker has a kubelet.conf": ("w1", {}, False),
     },
