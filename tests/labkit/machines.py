@@ -15,7 +15,8 @@ from typing import Any, Protocol
 import pytest
 
 from sealab import faults
-from sealab.machines import Lab, MachineSpec, leftovers, take_down
+from sealab.debian import unpacked
+from sealab.machines import Lab, Machine, MachineSpec, leftovers, take_down
 from sealab.machines.systems import EL, UBUNTU
 
 FIREWALL_IS_ON = "firewall-cmd -q --state || ufw status | grep -q 'Status: active'"
@@ -50,6 +51,12 @@ def behind_firewalls(count: int) -> list[MachineSpec]:
     """Returns the machines m1, m2 and so on, with both systems in turn and the firewall of each turned on."""
     kinds = itertools.islice(itertools.cycle([(UBUNTU, "ufw"), (EL, "firewalld")]), count)
     return [MachineSpec(f"m{number}", system=system, firewall=firewall) for number, (system, firewall) in enumerate(kinds, 1)]
+
+
+def install_conntrack(machine: Machine) -> None:
+    """Installs the binary that kubeadm needs before v1.32. Not every system of the lab has a package manager."""
+    binary = (unpacked(["conntrack"]) / "usr/sbin/conntrack").read_bytes()
+    machine.exec("install -m 755 /dev/stdin /usr/sbin/conntrack && conntrack --version", input=binary)
 
 
 def _factory() -> Iterator[Machines]:

@@ -5,9 +5,9 @@ import yaml
 
 from labkit.built_in import HELLO, assert_pods_connected, mirror_of
 from labkit.cluster import Cluster
+from labkit.machines import install_conntrack
 from labkit.manifests import ROOT
 from sealab import conda
-from sealab.debian import unpacked
 from sealab.machines.systems import SUDO_USER
 
 pytestmark = [
@@ -46,9 +46,8 @@ def test_one_command_makes_it_ready_after_the_remedies_of_preflight(here, mirror
     assert "dnf install conntrack-tools" in refused.stderr
     assert "default-m1 has systemd-resolved and default-w1 does not" in refused.stderr
 
-    conntrack = (unpacked(["conntrack"]) / "usr/sbin/conntrack").read_bytes()
-    for machine in here.lab.machines.values():  # one of them has no package manager
-        machine.exec("install -m 755 /dev/stdin /usr/sbin/conntrack && conntrack --version", input=conntrack)
+    for machine in here.lab.machines.values():
+        install_conntrack(machine)
     refused = here.cli(*run, check=False)
     assert refused.returncode == 3
     assert "set resolvConf" in refused.stderr

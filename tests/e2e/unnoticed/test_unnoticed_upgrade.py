@@ -2,13 +2,16 @@
 
 import json
 import time
+from dataclasses import replace
 
 import pytest
 
+from labkit.machines import install_conntrack
 from labkit.product import wait_for
 from labkit.worker_clients import NodeWatch, Writer, application_client
 from sealab.critical_path import steps
 from sealab.machines import MachineSpec
+from sealab.machines.systems import UBUNTU
 from sealab.versions import KUBERNETES, NEWER, OLDER, PREVIOUS
 
 pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(3600)]
@@ -26,12 +29,22 @@ def images(version):
 
 def created(managed, versions, control_plane=CONTROL_PLANE, workers=WORKERS):
     # Their copies of the registry have the container images of all versions.
-    large = [MachineSpec(name, disk_gib=12) for name in control_plane]
-    here = managed(*large, len(workers), images=(*(f"kubernetes:{v}" for v in versions), *OTHERS))
+    specs = [*(MachineSpec(name, disk_gib=12) for name in control_plane), *map(MachineSpec, workers)]
+    begins_old = versions[0] in OLDER
+    if begins_old:  # such a kubeadm needs systemd-resolved on all hosts or on none, and conntrack
+        specs = [replace(spec, system=UBUNTU) for spec in specs]
+    here = managed(*specs, images=(*(f"kubernetes:{v}" for v in versions), *OTHERS))
+    if begins_old:
+        for machine in here.site.lab.machines.values():
+            install_conntrack(machine)
     here.apply(here.site.document(control_plane, workers, images=images(versions[0])))
     here.ready()
     cluster = here.cluster()
-    restarts = cluster.kubectl("get", "pods", "-A", "-l", "k8s-app=kube-proxy", "-o", "jsonpath={..restartCount}")
+    # With an old kubeadm, a control-plane host turns to its own API server only after its join, which restarts its kube-proxy.
+    turn_late = control_plane[1:] if begins_old else ()
+    selector = ",".join(f"spec.nodeName!={name}" for name in turn_late)
+    proxies = ("pods", "-A", "-l", "k8s-app=kube-proxy", f"--field-selector={selector}")
+    restarts = cluster.kubectl("get", *proxies, "-o", "jsonpath={..restartCount}")
     assert set(restarts.split()) == {"0"}, "they had their own load balancer from the start"
     return here, here.site.lab.machines, cluster
 
