@@ -134,3 +134,17 @@ def test_the_failing_script_of_another_worker_does_not_hide_the_remedy():
         assert_held(sim, "m2")
 
     simulate(cluster("m1", "m2", "w1", "w2", hostScripts=[only_on("w2", {"name": "fails", "script": "exit 1"})]), scenario)
+
+
+def test_no_problem_is_reported_while_another_control_plane_host_may_still_become_the_first():
+    async def scenario(sim):
+        give_resolved(sim, "m2")
+        sim.model.power_off(sim.machine("m1"))
+        report = await sim.until(
+            lambda report: any(action.waiting_for is SUITABLE_RESOLVER for action in report.plans["init-control-plane"].actions)
+        )
+        assert report.view.hosts["m3"].preparing
+        assert report.plans["init-control-plane"].problems == ()
+
+    slow = {"name": "dns", "script": "set -e\nsleep 500"}
+    simulate(cluster("m1", "m2", "m3", "w1", hostScripts=[only_on("m3", slow)]), scenario)

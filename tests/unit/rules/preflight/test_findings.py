@@ -102,6 +102,10 @@ SCRIPT = {"spec": {"hostScripts": [{"name": "dns", "hostSelector": SELECTED, "sc
             [NEW_CLUSTER, {"m1": RESOLVED | {"spec": {"labels": SELECTED}}}, SCRIPT],
             ["w1 shared-resolver?"],
         ),
+        "the first host is not the one that the spec lists first": (
+            [NEW_CLUSTER, {"m1": UNREACHABLE, "m2": CLAIMED | RESOLVED, "m3": BLANK | RESOLVED}],
+            ["w1 shared-resolver?"],
+        ),
         "the worker is claimed": ([NEW_CLUSTER, {"m1": RESOLVED, "w1": CLAIMED}], ["w1 shared-resolver"]),
         "the cluster runs": ([{"m1": RESOLVED, "w1": BLANK}], ["w1 shared-resolver?"]),
         "the worker has joined": ([{"m1": RESOLVED}], []),
