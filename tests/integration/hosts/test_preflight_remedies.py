@@ -24,7 +24,7 @@ NOT_RUN_HERE = {
     "installs packages, as in test_install_packages.py": "kubeadm-tools tools",
     "removes a package, and needs a running systemd": "runtime",
     "edits the spec or an image": "address address-unique control-plane-address control-plane-odd declarations kubelet-settings "
-    "custom-ca load-balancer-image name",
+    "custom-ca load-balancer-image name shared-resolver",
     "needs a cluster, and is simulated": "installation-unique owner reach",
 }
 """The checks without a test in this file, by what their remedy does."""
