@@ -14,6 +14,7 @@ from sealcluster.core.drains import Purpose, drained_for
 from sealcluster.core.errors import RefusedKey
 from sealcluster.core.facts import HostFacts, JournalEntry
 from sealcluster.core.journal_steps import CLAIM_JOB, INIT_JOB, JOIN_JOB, ROOTFS_PARTS_JOB
+from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST
 from sealcluster.core.plan import Problem
 from sealcluster.core.reuse import cached_property, with_clocks
 from sealcluster.core.state import InventoryEntry, Outage, Step, Treatment
@@ -189,7 +190,7 @@ class HostView:
         if self.facts is None:
             return False
         kubeadm_runs = any(job.state == "running" and job.step in (INIT_JOB, JOIN_JOB) for job in self.facts.jobs.values())
-        has_control_plane = "etcd.yaml" in self.facts.manifests or "kube-apiserver.yaml" in self.facts.manifests
+        has_control_plane = ETCD_MANIFEST in self.facts.manifests or API_SERVER_MANIFEST in self.facts.manifests
         return self._member or kubeadm_runs or has_control_plane
 
     @property

@@ -33,6 +33,7 @@ from sealcluster.rules.host_removal import (
 )
 from sealcluster.rules.join import has_its_vote, has_passed_the_lock, joins_overlap, must_reset, waiting_for_cluster
 from sealcluster.rules.names import CLOSED_PORTS, JOIN_CONTROL_PLANE, JOIN_JOBS, REACHABLE_API_SERVER, running_job
+from sealcluster.rules.power.messages import how_to_end_maintenance
 from sealcluster.rules.preflight.network import closed_ports
 from sealcluster.rules.pull_container_images import pulled_or_failed
 
@@ -113,12 +114,16 @@ class JoinControlPlane(Phase):
     def _problem(self, view: ClusterView, host: HostView) -> Problem | None:
         """Return why the host cannot join without a person, or None.
 
-        It may lack the encryption keys of an adopted cluster, or another host may be down so that etcd cannot grow.
+        It may lack the encryption keys of an adopted cluster, or etcd cannot grow because another host is down or in maintenance.
         """
         if path := key_file_to_copy(view, host):
             text = f"{host.name} cannot join the control plane: it lacks the keys that encrypt the cluster's Secrets"
             remedy = f"copy {path} from a control-plane host"
             return Problem(Reason.PREFLIGHT_FAILED, text, host.name, self.name, remedy)
+        learner = _learner_in_maintenance(view)
+        if learner is not None and (remedy := how_to_end_maintenance(view, learner)):
+            text = f"{host.name} cannot join the control plane while {learner.name} is in maintenance and has etcd's only learner"
+            return Problem(Reason.HOST_IN_MAINTENANCE, text, host.name, self.name, remedy)
         etcd = etcd_state(view)
         refusal = reason_not_to_add(etcd)
         if not refusal:
@@ -192,6 +197,8 @@ class JoinControlPlane(Phase):
             return waits.for_person("the keys that encrypt Secrets", host.name)
         if closed_ports(view, host):
             return CLOSED_PORTS
+        if other := _learner_in_maintenance(view):
+            return waits.maintenance(other.name)
         return reason_not_to_add(etcd_state(view))
 
     @staticmethod
@@ -232,6 +239,13 @@ class JoinControlPlane(Phase):
 def _api_server_wait(view: ClusterView) -> Wait | None:
     """Return the wait for an API server, or None if one answers."""
     return REACHABLE_API_SERVER if view.leader is None else None
+
+
+def _learner_in_maintenance(view: ClusterView) -> HostView | None:
+    """Return a host in maintenance that has the only learner that etcd allows, and no running join that would promote it."""
+    learners = etcd_state(view).learners
+    idle = (host for host in view.control_plane if host.set_aside and not running_job(host, JOIN_JOB))
+    return next((host for host in idle if member_of(view, host) in learners), None)
 
 
 def _is_removing_member(view: ClusterView, host: HostView) -> bool:

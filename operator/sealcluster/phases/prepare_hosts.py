@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from sealcluster.api.conditions import Reason
 from sealcluster.core.activities import Activity
 from sealcluster.core.host_view import HostView
-from sealcluster.core.journal_steps import CLAIM_JOB, HOST_SCRIPT_JOBS, UNDO_JOIN_JOB
+from sealcluster.core.journal_steps import CLAIM_JOB, HOST_SCRIPT_JOBS, JOIN_JOB, UNDO_JOIN_JOB
 from sealcluster.core.permits import HOST_WORK
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.unknown import UNKNOWN
@@ -116,9 +116,17 @@ def _is_claimed(view: ClusterView, host: HostView) -> bool:
 
 def _can_be_held(view: ClusterView, host: HostView) -> bool:
     """Return False while a failed join has to be undone, and for a former member: its scripts need their approval and window."""
-    if member_of(view, host) not in (None, UNKNOWN):  # etcd allows one learner, so it would keep other hosts from joining
+    if _may_have_member(view, host):  # etcd allows one learner, so it would keep other hosts from joining
         return False
     return not must_reset(host) and not host.done(UNDO_JOIN_JOB) and not host.foreign
+
+
+def _may_have_member(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host has an etcd member, or has tried to join and etcd does not answer."""
+    member = member_of(view, host)
+    if member is UNKNOWN:
+        return host.last_run(JOIN_JOB) is not None
+    return member is not None
 
 
 def _wait_for_preflight(view: ClusterView, host: HostView) -> Wait | None:

@@ -102,27 +102,51 @@ def test_control_plane_hosts_reboot_for_each_script_before_the_cluster_exists_an
     simulate(spec("1"), scenario)
 
 
-def test_a_failing_script_does_not_keep_the_learner_of_a_failed_join_in_the_way_of_other_hosts(monkeypatch):
+@pytest.fixture
+def failed(monkeypatch):
+    """Let the first join of a control-plane host fail after it has added its learner. The list gets the name of that host."""
     start_member = kubeadm._start_member
-    failed = []
+    names = []
 
     async def fail_once(run, *arguments):
-        if not failed:
-            failed.append(run.machine.name)
+        if not names:
+            names.append(run.machine.name)
             raise Failed(1, "error execution phase etcd-join")
         await start_member(run, *arguments)
 
+    monkeypatch.setattr(kubeadm, "_start_member", fail_once)
+    return names
+
+
+@pytest.mark.parametrize(("etcd_goes_away", "seeds"), [(False, 6), (True, 2)], ids=["etcd answers", "etcd is away after the reset"])
+def test_a_failing_script_does_not_keep_the_learner_of_a_failed_join_in_the_way_of_other_hosts(failed, etcd_goes_away, seeds):
     async def scenario(sim):
         await sim.until(lambda _: bool(failed))
         sim.submit(cluster(script("cure", "exit 1"), hosts="m1 m2 m3", gpus=failed[0]))
+        if etcd_goes_away:
+            await job_runs(sim, failed[0], "kubeadm-reset")
+            sim.model.power_off(sim.machine("m1"))
+            await asyncio.sleep(90)
+            sim.model.power_on(sim.machine("m1"))
         (other,) = {"m2", "m3"}.difference(failed)
         await sim.until(lambda _: other in sim.voters(), 900)
         await sim.apply(cluster(hosts="m1 m2 m3"))
 
-    monkeypatch.setattr(kubeadm, "_start_member", fail_once)
-    for seed in range(6):
+    for seed in range(seeds):
         failed.clear()
         simulate(cluster(hosts="m1 m2 m3"), scenario, seed=seed)
+
+
+def test_a_join_that_the_learner_of_a_host_in_maintenance_holds_up_names_that_host(failed):
+    async def scenario(sim):
+        await sim.until(lambda _: bool(failed))
+        sim.submit(specs.spec(hosts=[row | {"maintenance": row["name"] in failed} for row in rows("m1", "m2", "m3")]))
+        told = await problem(sim, "HostInMaintenance")
+        assert f"cannot join the control plane while {failed[0]} is in maintenance" in told.message
+        assert told.remedy == f"remove maintenance: true from the entry of {failed[0]} in spec.hosts"
+        await sim.apply(cluster(hosts="m1 m2 m3"))
+
+    simulate(cluster(hosts="m1 m2 m3"), scenario)
 
 
 IN_USE = {

@@ -1,11 +1,14 @@
-"""A control-plane host that cannot join because another one is down: the problem names both, and the commands that decide it."""
+"""A control-plane host that cannot join because another one is down or in maintenance: the problem names both, and the way out."""
 
 from dataclasses import replace
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
+from sealcluster.core.facts import EtcdFacts, ObservedMember
 from sealcluster.core.plan import Problem
 from sealcluster.phases.join_control_plane import JoinControlPlane
+from tables import table
 from unit.core.views import journal, running_view
+from unit.rules.installed import IN_MAINTENANCE, INSTALLED, job, view_of
 
 
 def model(**more):
@@ -41,3 +44,22 @@ def test_a_join_of_another_host_is_no_reason_to_give_one_up():
 def test_the_command_has_no_text_of_an_annotation_that_names_no_lost_machine():
     seen = replace(model(), annotations={ACKNOWLEDGE_LOST_ANNOTATION: "m2=$(reboot), m3=id-m3"})
     assert f"{ACKNOWLEDGE_LOST_ANNOTATION}=m1=id-m1,m3=id-m3 -n" in told(seen)[0].remedy
+
+
+def with_learner(name):
+    members = (ObservedMember("1", "m1", learner=False), ObservedMember("9", name, learner=True))
+    return {"m1": {"etcd": EtcdFacts("e7cd", "1", True, members)}}
+
+
+@table(
+    "situation, is_named",
+    {
+        "it is in maintenance and has the learner": ({}, True),
+        "it is not in maintenance": ({"m2": {"spec": {"maintenance": False}}}, False),
+        "its join still runs": ({"m2": job("kubeadm-join")}, False),
+        "the learner is another one's": (with_learner("m9"), False),
+    },
+)
+def test_a_host_in_maintenance_is_named_if_its_learner_holds_up_a_join(situation, is_named):
+    view = view_of({"m2": INSTALLED | IN_MAINTENANCE, "m3": INSTALLED}, with_learner("m2"), situation)
+    assert [(problem.host, problem.reason) for problem in told(view)] == ([("m3", "HostInMaintenance")] if is_named else [])

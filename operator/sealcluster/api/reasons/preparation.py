@@ -48,8 +48,9 @@ PREPARATION: Mapping[Reason, Entry] = {
     Reason.HOST_IN_MAINTENANCE: for_cluster(
         C.STALLED,
         TERMINAL,
-        "The rotation of the CAs or of the encryption key needs a host that is in maintenance or was powered off. The old keys still work.",
-        "End the maintenance, power the host on, or remove it from spec.hosts. The rotation then continues.",
+        "A join to the control plane, or a rotation of the CAs or of the encryption key, needs a host that is in maintenance"
+        " or was powered off. During a rotation, the old keys still work.",
+        "End the maintenance, power the host on, or remove it from spec.hosts. The work then continues.",
     ),
     Reason.AWAITING_APPROVAL: for_cluster(
         C.RECONCILING,
