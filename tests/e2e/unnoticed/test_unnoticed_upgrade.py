@@ -42,10 +42,12 @@ def created(managed, versions, control_plane=CONTROL_PLANE, workers=WORKERS):
     cluster = here.cluster()
     # With an old kubeadm, a control-plane host turns to its own API server only after its join, which restarts its kube-proxy.
     turn_late = control_plane[1:] if begins_old else ()
-    selector = ",".join(f"spec.nodeName!={name}" for name in turn_late)
-    proxies = ("pods", "-A", "-l", "k8s-app=kube-proxy", f"--field-selector={selector}")
-    restarts = cluster.kubectl("get", *proxies, "-o", "jsonpath={..restartCount}")
-    assert set(restarts.split()) == {"0"}, "they had their own load balancer from the start"
+    proxies = json.loads(cluster.kubectl("get", "pods", "-A", "-l", "k8s-app=kube-proxy", "-o", "json"))["items"]
+    restarts = {pod["spec"]["nodeName"]: pod["status"]["containerStatuses"][0]["restartCount"] for pod in proxies}
+    for name in turn_late:
+        count = restarts.pop(name)
+        assert count <= 2, f"kube-proxy keeps restarting on {name}"
+    assert set(restarts.values()) == {0}, "they had their own load balancer from the start"
     return here, here.site.lab.machines, cluster
 
 
