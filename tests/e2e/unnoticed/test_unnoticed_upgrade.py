@@ -42,7 +42,7 @@ def created(managed, versions, control_plane=CONTROL_PLANE, workers=WORKERS):
     cluster = here.cluster()
     # With an old kubeadm, a control-plane host turns to its own API server only after its join, which restarts its kube-proxy.
     turn_late = control_plane[1:] if begins_old else ()
-    proxies = json.loads(cluster.kubectl("get", "pods", "-A", "-l", "k8s-app=kube-proxy", "-o", "json"))["items"]
+    proxies = cluster.get("pods", "-A", "-l", "k8s-app=kube-proxy")["items"]
     restarts = {pod["spec"]["nodeName"]: pod["status"]["containerStatuses"][0]["restartCount"] for pod in proxies}
     for name in turn_late:
         count = restarts.pop(name)

@@ -1,22 +1,19 @@
 """A host whose script was edited before it joined is held for that script, unless it may have an etcd member."""
 
-from sealcluster.core.facts import EtcdFacts, ObservedMember
 from sealcluster.phases.prepare_hosts import BEGIN, PrepareHosts
 from tables import table
-from unit.rules.installed import FAILED, INSTALLED, view_of
+from unit.rules.installed import FAILED, INSTALLED, view_of, with_learner
 
 SCRIPT = {"spec": {"hostScripts": [{"name": "cure", "script": "true"}]}}
 RESET_AFTER_JOIN = {"m2": {"ran": {"kubeadm-join": FAILED, "kubeadm-reset": {"time": 2.0}}}}
 ETCD_AWAY = {"m1": {"etcd": None}}
-MEMBERS = (ObservedMember("1", "m1", learner=False), ObservedMember("2", "m2", learner=True))
-LEARNER = {"m1": {"etcd": EtcdFacts("e7cd", "1", True, MEMBERS)}}
 
 
 @table(
     "situations, is_held",
     {
         "its failed join left no member": ([RESET_AFTER_JOIN], True),
-        "its failed join left a learner": ([RESET_AFTER_JOIN, LEARNER], False),
+        "its failed join left a learner": ([RESET_AFTER_JOIN, with_learner("m2")], False),
         "nobody knows what its failed join left": ([RESET_AFTER_JOIN, ETCD_AWAY], False),
         "etcd is away, but it never tried to join": ([ETCD_AWAY], True),
     },

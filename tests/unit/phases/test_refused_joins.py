@@ -3,12 +3,12 @@
 from dataclasses import replace
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
-from sealcluster.core.facts import EtcdFacts, ObservedMember
 from sealcluster.core.plan import Problem
+from sealcluster.core.state import Cause, Outage, Step
 from sealcluster.phases.join_control_plane import JoinControlPlane
 from tables import table
 from unit.core.views import journal, running_view
-from unit.rules.installed import IN_MAINTENANCE, INSTALLED, job, view_of
+from unit.rules.installed import IN_MAINTENANCE, INSTALLED, job, view_of, with_learner
 
 
 def model(**more):
@@ -46,9 +46,7 @@ def test_the_command_has_no_text_of_an_annotation_that_names_no_lost_machine():
     assert f"{ACKNOWLEDGE_LOST_ANNOTATION}=m1=id-m1,m3=id-m3 -n" in told(seen)[0].remedy
 
 
-def with_learner(name):
-    members = (ObservedMember("1", "m1", learner=False), ObservedMember("9", name, learner=True))
-    return {"m1": {"etcd": EtcdFacts("e7cd", "1", True, members)}}
+POWER_CYCLE = {"m2": {"spec": {"maintenance": False}, "outage": Outage(Cause.CYCLE, Step.BOOT, drains=True)}}
 
 
 @table(
@@ -56,6 +54,7 @@ def with_learner(name):
     {
         "it is in maintenance and has the learner": ({}, True),
         "it is not in maintenance": ({"m2": {"spec": {"maintenance": False}}}, False),
+        "it returns by itself from a power cycle": (POWER_CYCLE, False),
         "its join still runs": ({"m2": job("kubeadm-join")}, False),
         "the learner is another one's": (with_learner("m9"), False),
     },

@@ -64,6 +64,12 @@ def job(step, state="running", digest="d"):
     return {"jobs": {step: JobFacts(step, digest, 1, state)}}
 
 
+def with_learner(name):
+    """A cluster whose etcd has the voter m1 and a learner of this name."""
+    members = (ObservedMember("1", "m1", learner=False), ObservedMember("9", name, learner=True))
+    return {"m1": {"etcd": EtcdFacts("e7cd", "1", True, members)}}
+
+
 def at(version):
     """A host whose Kubernetes has this version."""
     return {"node": {"version": version}}
