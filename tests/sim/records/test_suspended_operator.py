@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from sealcluster.core.errors import Fenced
+from sealcluster.phases.steps import drains
 from sim.hosts.test_repair_evidence import with_pod
 from sim.hosts.test_repairs import REBUILDING, sicken
 from sim.simulate import cluster, job_runs, simulate
@@ -62,6 +63,21 @@ async def in_the_evictions_from_a_node_that_is_not_ready(sim):
     await next_eviction(sim)
 
 
+async def before_the_uncordon_of_a_repaired_host(sim):
+    """No write of the state record precedes this uncordon, and no report shows the moment between its plan and its request."""
+    uncordon, reached = drains.uncordon, asyncio.Event()
+
+    async def suspended_first(context, host):
+        sim.operators[-1].effects.running.clear()
+        reached.set()
+        await uncordon(context, host)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(drains, "uncordon", suspended_first)
+        sicken(sim, "wrong-bridge", "w1")
+        await asyncio.wait_for(reached.wait(), 3600)
+
+
 @pytest.mark.parametrize(
     "moment",
     [
@@ -70,6 +86,7 @@ async def in_the_evictions_from_a_node_that_is_not_ready(sim):
         in_the_drain_of_a_removal,
         in_the_drain_of_a_repair,
         in_the_evictions_from_a_node_that_is_not_ready,
+        before_the_uncordon_of_a_repaired_host,
     ],
 )
 def test_it_neither_cordons_nor_evicts(moment):
