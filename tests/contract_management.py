@@ -56,6 +56,13 @@ class ManagementContract:
             version = await management.save_state(replace(RECORD, fence=fence), version)
         assert await management.load_state() == (replace(RECORD, fence=5), version)
 
+    async def test_the_version_alone_is_that_of_the_last_save(self, management: Management, again: Management) -> None:
+        assert await management.state_version() == ""
+        first = await again.save_state(StateRecord(cluster_id="a"), "")
+        assert await management.state_version() == first
+        second = await again.save_state(StateRecord(cluster_id="a", fence=2), first)
+        assert await management.state_version() == second != first
+
     async def test_a_second_creation_is_a_conflict(self, management: Management, again: Management) -> None:
         await management.save_state(RECORD, "")
         with pytest.raises(StateConflict):

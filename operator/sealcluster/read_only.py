@@ -43,6 +43,10 @@ class ReadOnlyManagement:
             return self._state, str(self._version)
         return (await self._stored.load_state())[0], "0"
 
+    async def state_version(self) -> str:
+        """Return the version of the record in memory."""
+        return str(self._version)
+
     async def save_state(self, record: StateRecord, version: str) -> str:
         """Compare-and-swap in memory."""
         if version != str(self._version):

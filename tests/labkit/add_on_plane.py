@@ -68,7 +68,7 @@ class AddOnPlane:
         return self.state
 
     async def confirm_holder(self) -> None:
-        raise AssertionError("add-ons drain no Node")
+        """Confirm every change, because no other operator shares this record."""
 
     async def want_chart(self, name: str, version: str, values: dict | None = None) -> None:
         """Give the spec an entry for a chart of the repository, and download it without its container images."""

@@ -246,6 +246,9 @@ class CountedManagement:
     async def load_state(self) -> tuple[StateRecord | None, str]:
         return await self._effects.read(self._inner.load_state)
 
+    async def state_version(self) -> str:
+        return await self._effects.read(self._inner.state_version)
+
     async def save_state(self, record: StateRecord, version: str) -> str:
         return await self._effects.change("management: save state", lambda: self._inner.save_state(record, version))
 

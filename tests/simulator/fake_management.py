@@ -70,6 +70,11 @@ class FakeManagement:
         await self._call()
         return (StateRecord.loads(self.state), str(self.version)) if self.state is not None else (None, "")
 
+    async def state_version(self) -> str:
+        """Return the version of the stored record."""
+        await self._call()
+        return str(self.version) if self.state is not None else ""
+
     async def save_state(self, record: StateRecord, version: str) -> str:
         """Store by compare-and-swap. Raises `StateConflict`."""
         await self._call()

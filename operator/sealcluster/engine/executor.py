@@ -6,7 +6,8 @@ stand in one place, and no phase can forget them:
 - A change on a host is a job: a script that runs there on its own, and whose result the host keeps in a journal. If the operator restarts
   or SSH breaks, we attach to the job that still runs instead of starting it a second time.
 - Each job carries our fencing number, which every new operator raises. A host refuses a lower number than it has seen, so an operator
-  that was replaced and does not know it yet can do no harm.
+  that was replaced and does not know it yet can do no harm. The cluster's API has no such number, so each change there first reads
+  the state record.
 - A step that destroys data is refused unless its action was planned with an authorisation for this very loss on this very machine. A bug
   in a phase, or another machine behind a known address, then ends in an error instead of a wiped disk.
 
@@ -48,6 +49,7 @@ from sealcluster.engine.hosts.bmc_access import bmc_target
 from sealcluster.engine.hosts.observations import ReturnedFacts
 from sealcluster.engine.images.upload_meter import UploadMeter
 from sealcluster.engine.observer import Observer
+from sealcluster.engine.records.fenced_workload import fenced
 from sealcluster.engine.records.state_store import StateStore
 from sealcluster.render.part_files import tar_files
 
@@ -442,16 +444,8 @@ class Executor:
 
     @property
     def workload(self) -> Workload:
-        """A client of the API of the cluster that we manage."""
-        return self._observer.workload()
-
-    async def workload_for_drain(self) -> Workload:
-        """Return `workload` once the state record shows that we still manage the cluster, or raise Fenced.
-
-        Actions that ask together share one request.
-        """
-        await self._confirm_holder()
-        return self.workload
+        """A client of the API of the cluster that we manage. Each change raises Fenced if another operator has taken over."""
+        return fenced(self._observer.workload(), self._confirm_holder)
 
 
 def _hash_pieces(part: str, path: Path) -> Pieces:

@@ -61,6 +61,11 @@ class KubeManagement(PKIStore):
         self._missing_finalizer = {} if has_finalizer else {version: finalizers}
         return unpack_state(secret_data.decode(found), self._source("state")), version
 
+    async def state_version(self) -> str:
+        """Return the version of the record, or "" if there is none."""
+        found = await self._find("state")
+        return "" if found is None else str(found["metadata"]["resourceVersion"])
+
     async def save_state(self, record: StateRecord, version: str) -> str:
         """Save the record if `version` is still current, and return the new version. Version "" creates the record.
 

@@ -151,14 +151,7 @@ class Executor(Protocol):
 
     @property
     def workload(self) -> Workload:
-        """The API of the managed cluster. Unlike a host, it knows no fencing number, and obeys a superseded operator too."""
-
-    async def workload_for_drain(self) -> Workload:
-        """Return `workload` for one cordon, uncordon or round of evictions. Raise Fenced if another operator has taken over.
-
-        An operator that was suspended wakes up with an old view. Without this question, it would drain a Node that its successor
-        has put back into service, beside the Node that is being drained by then.
-        """
+        """The API of the managed cluster. Each change raises Fenced if another operator has taken over."""
 
 
 @dataclass(frozen=True, slots=True)

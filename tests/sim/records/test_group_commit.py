@@ -40,6 +40,7 @@ def simulate(scenario):
 def test_only_a_record_that_another_operator_has_taken_fails_the_confirmation(stored, is_fenced):
     async def scenario(record, management):
         management.state = None if stored is None else replace(record.state, **stored).dumps()
+        management.version += 1
         before = management.state
         with pytest.raises(Fenced) if is_fenced else contextlib.nullcontext():
             await record.confirm_holder()

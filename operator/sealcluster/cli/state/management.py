@@ -81,6 +81,11 @@ class LocalManagement:
             ) from error
 
     @_in_thread
+    def state_version(self) -> str:
+        data = private_files.read(self.directory / "state.json")
+        return "" if data is None else _version(data)
+
+    @_in_thread
     def save_state(self, record: StateRecord, version: str) -> str:
         path, data = self.directory / "state.json", record.dumps().encode()
         with self._locked():

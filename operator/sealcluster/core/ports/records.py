@@ -42,6 +42,9 @@ class Management(Protocol):
     async def load_state(self) -> tuple[StateRecord | None, str]:
         """Return the state record and its version; (None, "") if there is none."""
 
+    async def state_version(self) -> str:
+        """Return the version that `load_state` would return, without the cost of parsing the record."""
+
     async def save_state(self, record: StateRecord, version: str) -> str:
         """Store the state record by compare-and-swap and return the new version. An empty `version` creates it.
 

@@ -178,6 +178,8 @@ class StateStore:
 
         A record that is missing or older than ours shows no other operator. The next write deals with it.
         """
+        if await self._management.state_version() == self._version:
+            return  # each drain asks every second, which must neither hold up writes nor parse thousands of hosts
         async with self._locked():
             record, _ = await self._management.load_state()
             if record is not None and record.fence >= self.state.fence:

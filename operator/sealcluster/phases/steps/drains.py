@@ -54,8 +54,7 @@ async def drain_again(context: Context, view: ClusterView, action: Action) -> No
 
 async def cordon(context: Context, host: HostView) -> None:
     """Keep new pods off the host's Node."""
-    workload = await context.executor.workload_for_drain()
-    await workload.set_unschedulable(host.name, value=True)
+    await context.executor.workload.set_unschedulable(host.name, value=True)
 
 
 async def cordon_for_repair(context: Context, view: ClusterView, host: HostView) -> None:
@@ -83,8 +82,7 @@ async def put_back(context: Context, view: ClusterView, host: HostView, purpose:
 
 async def uncordon(context: Context, host: HostView) -> None:
     """End our cordon of the host's Node, or remove the mark that is left of it."""
-    workload = await context.executor.workload_for_drain()
-    await workload.set_unschedulable(host.name, value=False)
+    await context.executor.workload.set_unschedulable(host.name, value=False)
 
 
 async def _record(context: Context, host: HostView, mark: str) -> None:
@@ -109,8 +107,7 @@ async def _evict(context: Context, view: ClusterView, host: HostView, action: Ac
     patience = REPLICA_PATIENCE if host.leaving and action.key not in view.failures else 0.0
     while True:
         pods.spares_last_replicas = patience > 0
-        workload = await context.executor.workload_for_drain()
-        left, blocker = await workload.evict_pods(
+        left, blocker = await context.executor.workload.evict_pods(
             host.name,
             force=settings.force,
             empty_dir=settings.delete_empty_dir_data,

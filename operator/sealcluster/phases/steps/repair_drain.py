@@ -47,7 +47,6 @@ async def evict_from_unready_node(context: Context, view: ClusterView, host: Hos
         left = awaited & {pod["metadata"]["uid"] for pod in pods if not pod["metadata"].get("deletionTimestamp")}
         if not left:
             return
-        workload = await context.executor.workload_for_drain()
         await workload.evict_pods(host.name, force=True, pods=DrainPods(movable))
         context.progress(f"draining: {len(left)} pods left")
         await context.clock.sleep(POLL)
@@ -76,8 +75,7 @@ async def _evict(context: Context, host: HostView, pods: DrainPods) -> str:
     blocker = ""
     end = context.clock.now() + DEADLINE
     while context.clock.now() < end:
-        workload = await context.executor.workload_for_drain()
-        left, blocker = await workload.evict_pods(host.name, force=True, pods=pods)
+        left, blocker = await context.executor.workload.evict_pods(host.name, force=True, pods=pods)
         if not left:
             break
         context.progress(f"draining: {left} pods left")
