@@ -49,6 +49,17 @@ def test_only_a_record_that_another_operator_has_taken_fails_the_confirmation(st
     simulate(scenario)
 
 
+def test_an_unchanged_record_is_confirmed_without_being_parsed():
+    async def scenario(record, management):
+        management.state = "no parser would take this"
+        await record.confirm_holder()
+        management.version += 1
+        with pytest.raises(ValueError, match="Expecting value"):
+            await record.confirm_holder()
+
+    simulate(scenario)
+
+
 def test_a_thousand_changes_at_once_are_two_writes():
     async def scenario(record, management):
         before = management.version
