@@ -7,6 +7,7 @@ it finds them drained, brings what they have missed, and uncordons them.
 from sealcluster.api.status import HostState
 from sealcluster.core.disruption.drain_purpose import Purpose
 from sealcluster.core.disruption.drains import drain_of
+from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.safety.activities import Activity
 from sealcluster.core.safety.permits import OUT_OF_SERVICE, UPKEEP
@@ -33,7 +34,7 @@ class Maintenance(Phase):
 
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan a drain for each host in maintenance that is not drained yet."""
-        hosts = [host for host in view.desired_hosts if host.set_aside and view.joined(host)]
+        hosts = [host for host in view.desired_hosts if host.set_aside and _may_have_pods(view, host)]
         undrained = [host for host in hosts if view.node(host) is not None and not drain_of(view, host).holds_for(Purpose.MAINTENANCE)]
         why = "the spec puts it into maintenance"
         wait = REACHABLE_API_SERVER if view.leader is None or not view.cluster.reachable else None
@@ -46,3 +47,8 @@ class Maintenance(Phase):
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Cordon and drain the Node, and record that. Nothing runs on the host itself."""
         await take_out(context, view, action, Purpose.MAINTENANCE)
+
+
+def _may_have_pods(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host has joined, or has a Node although its join has failed or its journal is lost."""
+    return view.joined(host) or (host.entry is not None and view.node(host) is not None)

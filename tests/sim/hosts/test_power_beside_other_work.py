@@ -8,9 +8,12 @@ from sealcluster.api import POWER_ANNOTATION, RESTORE_ANNOTATION, SNAPSHOT_ANNOT
 from sealcluster.status.requests import requests
 from sealcluster.status.warnings import warnings
 from sim.hosts.test_dead_hosts import CYCLE, add_database, ask, orders, problem_of, send, with_proofs, without_a_trace
+from sim.records.test_reverted_machines import revert
 from sim.simulate import cluster, rows
 from simulator import specs
 from simulator.dead_hosts import with_bmcs
+from simulator.model import kubeadm
+from simulator.model.execution import Failed
 from simulator.model.lost_nodes import stateful_pods
 
 PAIR = with_bmcs(cluster("m1", "w1"), after=None)
@@ -29,6 +32,59 @@ def test_a_cycle_that_a_pdb_holds_back_waits_while_etcd_is_out_of_sight():
         sim.kube.blocked_evictions.clear()
         assert (await ask(sim, "cycle:w1")).state is RequestState.DONE
         assert orders(sim) == {"w1": CYCLE}
+
+    with_proofs(PAIR, scenario)
+
+
+def test_a_host_whose_join_has_failed_after_its_node_was_registered_is_cycled(monkeypatch):
+    register = kubeadm.register
+    failed = asyncio.Event()
+
+    async def register_and_fail(run, config, kube):
+        await register(run, config, kube)
+        await asyncio.sleep(10)
+        failed.set()
+        raise Failed(1, "error execution phase kubelet-wait-bootstrap")
+
+    async def scenario(sim):
+        with monkeypatch.context() as patch:
+            patch.setattr(kubeadm, "register", register_and_fail)
+            revert(sim, "w1")
+            await asyncio.wait_for(failed.wait(), 900)
+            send(sim, "cycle:w1")
+            await sim.until(lambda _: orders(sim) == {"w1": CYCLE}, 900)
+        await without_a_trace(sim)
+
+    with_proofs(PAIR, scenario)
+
+
+@pytest.mark.parametrize(
+    "lost", [("/var/lib/sealcluster",), ("/var/lib/sealcluster", "/etc/kubernetes")], ids=["journal", "kubelet.conf too"]
+)
+def test_a_host_that_has_lost_its_journal_is_drained_before_its_cycle(lost):
+    async def scenario(sim):
+        sim.kube.blocked_evictions["w1"] = "a PDB"
+        send(sim, "cycle:w1")
+        await asyncio.sleep(60)
+        machine = sim.machine("w1")
+        for path in [path for path in machine.files.entries if path.startswith(lost)]:
+            del machine.files.entries[path]
+        machine.journal.clear()
+        await asyncio.sleep(600)
+        assert orders(sim) == {}
+        sim.kube.blocked_evictions.clear()
+        await sim.until(lambda _: orders(sim) == {"w1": CYCLE}, 900)
+
+    with_proofs(PAIR, scenario)
+
+
+def test_a_cycle_goes_on_if_the_node_is_deleted_in_its_drain():
+    async def scenario(sim):
+        sim.kube.blocked_evictions["w1"] = "a PDB"
+        send(sim, "cycle:w1")
+        await asyncio.sleep(60)
+        del sim.kube.nodes["w1"]
+        await sim.until(lambda _: orders(sim) == {"w1": CYCLE}, 900)
 
     with_proofs(PAIR, scenario)
 

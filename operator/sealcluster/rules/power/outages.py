@@ -207,8 +207,8 @@ def _wait_before_cut(view: ClusterView, host: HostView, outage: Outage) -> Wait 
     if view.hold is not None and not (outage.urgent and may_cycle_despite_hold(view)):  # the gate lets AWAIT_OFF pass
         return view.hold.waiting_for
     urgent = is_still_urgent(view, host, outage)
-    is_bare = host.facts is not None and not view.joined(host) and not host.has_begun_to_join  # nothing would drain its old Node
-    may_run_pods = not (urgent or is_dead(view, host) or is_bare or drain_of(view, host).holds_for(Purpose.MAINTENANCE))
+    is_drained = drain_of(view, host).holds_for(Purpose.MAINTENANCE)
+    may_run_pods = not (urgent or is_dead(view, host) or is_drained or _has_nothing_to_drain(view, host))
     if may_run_pods and outage.drains:
         return waits.for_step("its drain", "maintenance", host.name)
     if may_run_pods and needs_drain(view, host) is UNKNOWN:
@@ -216,6 +216,13 @@ def _wait_before_cut(view: ClusterView, host: HostView, outage: Outage) -> Wait 
     if is_own_host(view, host):
         return waits.for_time("the operator to move to another host", host.name)
     return reason_not_to_disrupt(view, host, Stops.POWER, urgent=urgent)
+
+
+def _has_nothing_to_drain(view: ClusterView, host: HostView) -> bool:
+    """Return True if the API shows no Node of the host. While no API answers, only a bare machine is known to have no pods."""
+    if view.cluster.reachable:
+        return view.node(host) is None
+    return host.facts is not None and not view.joined(host) and not host.has_begun_to_join
 
 
 def is_drained_for_outage(view: ClusterView, host: HostView) -> bool:
