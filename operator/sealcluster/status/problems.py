@@ -15,6 +15,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import CONNECT, PhasePlan, Problem
 from sealcluster.core.safety.activities import Activity
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Wait
 from sealcluster.rules.etcd.data_loss import data_loss_problems
 from sealcluster.rules.power.messages import explained_error
 from sealcluster.rules.removal.reinstallation import with_ways_back
@@ -30,8 +31,24 @@ def all_problems(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[Pro
     found += data_loss_problems(view)
     found += view.problems
     found += [p for plan in plans.values() for p in plan.problems]
-    found += [f.problem for f in view.failures.values()]
+    found += [_problem_of_failure(view, plans, key) for key in view.failures]
     return tuple(dict.fromkeys(with_remedy(view, p) for p in with_ways_back(view, found)))
+
+
+def _problem_of_failure(view: ClusterView, plans: Mapping[str, PhasePlan], key: str) -> Problem:
+    """Return the problem of a failed action. If it asks for a person while its retry waits, the remedy begins with that wait."""
+    problem = view.failures[key].problem
+    wait = wait_of_retry(view, plans, key) if problem.terminal else None
+    if wait is None:
+        return problem
+    return replace(problem, remedy=f"the next attempt waits for {wait}; {with_remedy(view, problem).remedy}")
+
+
+def wait_of_retry(view: ClusterView, plans: Mapping[str, PhasePlan], key: str) -> Wait | None:
+    """Return what a failed action waits for although its retry is due, or None. The failure's own cause may be long gone then."""
+    if view.failures[key].retry_at > view.monotonic:
+        return None
+    return next((action.waiting_for for plan in plans.values() for action in plan.actions if action.key == key), None)
 
 
 def _may_be_away(host: HostView, plans: Mapping[str, PhasePlan]) -> bool:

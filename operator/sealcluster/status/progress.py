@@ -22,7 +22,7 @@ from sealcluster.rules.repair.treatment import goes_on_by_itself
 from sealcluster.rules.waits import PORT_TEST
 from sealcluster.status.causes import after_cause, describe_wait, explained_wait
 from sealcluster.status.conditions import Cause
-from sealcluster.status.problems import is_only_down
+from sealcluster.status.problems import is_only_down, wait_of_retry
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,10 +141,9 @@ def _attempts_text(view: ClusterView, plans: Mapping[str, PhasePlan]) -> str:
     if not failed:
         return f" (attempt {count})"
     first = min(failed, key=lambda key: failed[key].retry_at)
-    due = failed[first].retry_at - view.monotonic
-    wait = next((action.waiting_for for plan in plans.values() for action in plan.actions if action.key == first), None)
-    if due <= 0 and wait:
+    if wait := wait_of_retry(view, plans, first):
         return f" (attempt {count}); the next attempt waits for {wait}"
+    due = failed[first].retry_at - view.monotonic
     return f" (attempt {count}, next in {max(due, 0):.0f} s)"
 
 

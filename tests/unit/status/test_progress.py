@@ -1,10 +1,13 @@
 """What the status says about an action that has failed and is tried again."""
 
+from dataclasses import replace
+
 import pytest
 
 from sealcluster.core.plan import Action, PhasePlan
 from sealcluster.phases.join_control_plane import JOIN
 from sealcluster.rules import waits
+from sealcluster.status.problems import all_problems
 from sealcluster.status.progress import work_under_way
 from unit.rules.installed import failure, view_of
 
@@ -26,3 +29,25 @@ def test_a_retry_that_is_held_back_names_its_wait(now, host, wait, expected):
     work = work_under_way(view, plans, {}, (view.failures[key].problem,), None, causes=(), waiting_for="", standstill=False)
 
     assert work.message == expected
+
+
+@pytest.mark.parametrize(
+    ("terminal", "now", "host", "wait", "is_named"),
+    [
+        pytest.param(True, 70.0, "m1", WAIT, True, id="it is due and waits"),
+        pytest.param(False, 70.0, "m1", WAIT, False, id="the line of progress names it"),
+        pytest.param(True, 50.0, "m1", WAIT, False, id="it is not due yet"),
+        pytest.param(True, 70.0, "m1", None, False, id="it waits for nothing"),
+        pytest.param(True, 70.0, "w1", WAIT, False, id="another action waits"),
+    ],
+)
+def test_the_remedy_of_a_lasting_failure_begins_with_the_wait_of_its_retry(terminal, now, host, wait, is_named):
+    key = Action("join", JOIN, "m1").key
+    failed = view_of(failure(key)).failures[key]
+    failed = replace(failed, problem=replace(failed.problem, terminal=terminal, remedy="mend it"))
+    view = view_of({"failures": {key: failed}, "monotonic": now})
+    plans = {"join": PhasePlan((Action("join", JOIN, host, waiting_for=wait),))}
+
+    (problem,) = all_problems(view, plans)
+
+    assert problem.remedy == (f"the next attempt waits for {WAIT}; mend it" if is_named else "mend it")
