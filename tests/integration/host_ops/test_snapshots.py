@@ -101,14 +101,16 @@ async def test_a_snapshot_is_proven_and_the_oldest_are_deleted(m1, etcd):
     assert [s.number for s in await taken(m1)] == [4, 3, 2]
 
 
+BROKEN_PAGE = "is damaged: (panic|fatal error|.*integrity check failed)"
+"""The tool cannot read the snapshot if the damage hits a page in use. Which pages are in use differs from run to run."""
+
+
 @pytest.mark.parametrize(
     ("damage", "reason"),
     [
-        ('truncate -s -5000 "$1"', "cannot be restored: Error: "),
-        (
-            'printf broken | dd of="$1" bs=1 seek=9000 conv=notrunc',
-            "(is damaged: (panic|fatal error)|cannot be restored: Error: expected sha256)",
-        ),
+        ('truncate -s -32 "$1"', "cannot be restored: Error: snapshot missing hash"),
+        ('truncate -s -5000 "$1"', f"{BROKEN_PAGE}|cannot be restored: Error: snapshot missing hash"),
+        ('printf broken | dd of="$1" bs=1 seek=9000 conv=notrunc', f"{BROKEN_PAGE}|cannot be restored: Error: expected sha256"),
         (': >"$1"', "the snapshot is damaged: "),
     ],
 )
