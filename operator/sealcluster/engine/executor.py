@@ -6,8 +6,8 @@ stand in one place, and no phase can forget them:
 - A change on a host is a job: a script that runs there on its own, and whose result the host keeps in a journal. If the operator restarts
   or SSH breaks, we attach to the job that still runs instead of starting it a second time.
 - Each job carries our fencing number, which every new operator raises. A host refuses a lower number than it has seen, so an operator
-  that was replaced and does not know it yet can do no harm. The cluster's API has no such number, so each change there first reads
-  the state record.
+  that was replaced and does not know it yet can do no harm. The cluster's API has no such number, so each change that an action makes
+  there first reads the state record.
 - A step that destroys data is refused unless its action was planned with an authorisation for this very loss on this very machine. A bug
   in a phase, or another machine behind a known address, then ends in an error instead of a wiped disk.
 

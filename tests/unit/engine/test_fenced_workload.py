@@ -1,13 +1,16 @@
 """Every change in the cluster's API asks the state record first, and no read does."""
 
 import inspect
+from contextlib import nullcontext
 from unittest.mock import create_autospec
 
 import pytest
 
-from sealcluster.core.errors import Fenced
+from sealcluster.core.errors import Fenced, TransientError
 from sealcluster.core.ports import Workload
+from sealcluster.engine.records import fenced_workload
 from sealcluster.engine.records.fenced_workload import READS, fenced
+from tables import table
 
 METHODS = {name for name, _ in inspect.getmembers(Workload, inspect.iscoroutinefunction)}
 CHANGES = {
@@ -37,3 +40,24 @@ async def test_a_read_needs_no_records():
     api = create_autospec(Workload, instance=True)
     api.pods_on.return_value = [{"kind": "Pod"}]
     assert await fenced(api, superseded).pods_on("w1") == [{"kind": "Pod"}]
+
+
+@table(
+    ("change", "delay", "is_sent"),
+    {
+        "the records answer soon": ("free_node", 10, True),
+        "the host may have power by now": ("free_node", 11, False),
+        "the change rests on no fresh check": ("delete_node", 11, True),
+    },
+)
+async def test_a_late_confirmation_does_not_let_an_outdated_check_count(monkeypatch, change, delay, is_sent):
+    times = [0]
+
+    async def confirm_holder():
+        times.append(delay)
+
+    monkeypatch.setattr(fenced_workload, "monotonic", lambda: times[-1])
+    api = create_autospec(Workload, instance=True)
+    with nullcontext() if is_sent else pytest.raises(TransientError, match="took 11 s"):
+        await getattr(fenced(api, confirm_holder), change)("w1", "uid")
+    assert getattr(api, change).called == is_sent

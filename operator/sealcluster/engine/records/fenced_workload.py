@@ -5,6 +5,7 @@ that its successor has put back into service, or delete an add-on that is wanted
 """
 
 import asyncio
+import math
 from collections.abc import Awaitable, Callable
 from typing import Any, cast
 
@@ -44,6 +45,11 @@ because its host gets no repair while it runs.
 """
 PAUSE = 2.0
 """Seconds between two attempts to read them."""
+LONGEST_DELAYS = {"free_node": 10.0}
+"""The changes that rest on a check just before them, and the seconds for which that check holds.
+
+The pods and volumes of a host may be freed only while it is off. A host that is powered on needs longer than this to start a pod.
+"""
 
 
 def fenced(workload: Workload, confirm_holder: Callable[[], Awaitable[None]]) -> Workload:
@@ -64,7 +70,13 @@ class _FencedWorkload:
             return method
 
         async def change(*args: object, **options: object) -> object:
+            asked = monotonic()
             await self._await_confirmation()
+            delay = monotonic() - asked
+            if delay > LONGEST_DELAYS.get(name, math.inf):
+                raise TransientError(
+                    f"reading the state record took {delay:.0f} s, so the host is checked again before its Node is changed"
+                )
             return await method(*args, **options)
 
         return change
