@@ -31,24 +31,25 @@ def all_problems(view: ClusterView, plans: Mapping[str, PhasePlan]) -> tuple[Pro
     found += data_loss_problems(view)
     found += view.problems
     found += [p for plan in plans.values() for p in plan.problems]
-    found += [_problem_of_failure(view, plans, key) for key in view.failures]
+    waits = waits_of_retries(view, plans)
+    found += [_with_wait_of_retry(view, failure.problem, waits.get(key)) for key, failure in view.failures.items()]
     return tuple(dict.fromkeys(with_remedy(view, p) for p in with_ways_back(view, found)))
 
 
-def _problem_of_failure(view: ClusterView, plans: Mapping[str, PhasePlan], key: str) -> Problem:
+def _with_wait_of_retry(view: ClusterView, problem: Problem, wait: Wait | None) -> Problem:
     """Return the problem of a failed action. If it asks for a person while its retry waits, the remedy begins with that wait."""
-    problem = view.failures[key].problem
-    wait = wait_of_retry(view, plans, key) if problem.terminal else None
-    if wait is None:
+    if wait is None or not problem.terminal:
         return problem
     return replace(problem, remedy=f"the next attempt waits for {wait}; {with_remedy(view, problem).remedy}")
 
 
-def wait_of_retry(view: ClusterView, plans: Mapping[str, PhasePlan], key: str) -> Wait | None:
-    """Return what a failed action waits for although its retry is due, or None. The failure's own cause may be long gone then."""
-    if view.failures[key].retry_at > view.monotonic:
-        return None
-    return next((action.waiting_for for plan in plans.values() for action in plan.actions if action.key == key), None)
+def waits_of_retries(view: ClusterView, plans: Mapping[str, PhasePlan]) -> dict[str, Wait]:
+    """Return what failed actions wait for although their retry is due, by key. A failure's own cause may be long gone then."""
+    due = {key for key, failure in view.failures.items() if failure.retry_at <= view.monotonic}
+    if not due:
+        return {}
+    actions = (action for plan in plans.values() for action in plan.actions)
+    return {action.key: action.waiting_for for action in actions if action.waiting_for and action.key in due}
 
 
 def _may_be_away(host: HostView, plans: Mapping[str, PhasePlan]) -> bool:

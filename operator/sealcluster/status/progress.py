@@ -22,7 +22,7 @@ from sealcluster.rules.repair.treatment import goes_on_by_itself
 from sealcluster.rules.waits import PORT_TEST
 from sealcluster.status.causes import after_cause, describe_wait, explained_wait
 from sealcluster.status.conditions import Cause
-from sealcluster.status.problems import is_only_down, wait_of_retry
+from sealcluster.status.problems import is_only_down, waits_of_retries
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,7 +141,7 @@ def _attempts_text(view: ClusterView, plans: Mapping[str, PhasePlan]) -> str:
     if not failed:
         return f" (attempt {count})"
     first = min(failed, key=lambda key: failed[key].retry_at)
-    if wait := wait_of_retry(view, plans, first):
+    if wait := waits_of_retries(view, plans).get(first):
         return f" (attempt {count}); the next attempt waits for {wait}"
     due = failed[first].retry_at - view.monotonic
     return f" (attempt {count}, next in {max(due, 0):.0f} s)"
