@@ -101,7 +101,7 @@ async def test_a_snapshot_is_proven_and_the_oldest_are_deleted(m1, etcd):
     assert [s.number for s in await taken(m1)] == [4, 3, 2]
 
 
-BROKEN_PAGE = "is damaged: (panic|fatal error|.*integrity check failed)"
+BROKEN_PAGE = "is damaged: (panic|fatal error)"
 """The tool cannot read the snapshot if the damage hits a page in use. Which pages are in use differs from run to run."""
 
 
