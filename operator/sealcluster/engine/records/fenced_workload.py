@@ -75,7 +75,8 @@ class _FencedWorkload:
             delay = monotonic() - asked
             if delay > LONGEST_DELAYS.get(name, math.inf):
                 raise TransientError(
-                    f"reading the state record took {delay:.0f} s, so the host is checked again before its Node is changed"
+                    f"reading the state record took {delay:.0f} s, so the host is checked again before its Node is changed",
+                    remedy="if this lasts, find out why the management cluster's API answers so slowly",
                 )
             return await method(*args, **options)
 
