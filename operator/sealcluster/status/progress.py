@@ -80,7 +80,7 @@ def work_under_way(
     if any(host.name in stuck for host in view.without_data):
         return None  # what fails meanwhile follows from that, and must not hide it
     if transient:
-        return Cause(Reason.PROGRESSING_WITH_RETRY, after_cause(causes, transient[0].message + _attempts_text(view, plans)))
+        return Cause(Reason.PROGRESSING_WITH_RETRY, after_cause(causes, transient[0].message + _attempts_text(view, plans, transient[0])))
     if any(p.cluster and p.terminal and not _holds_only_some(view, p) for p in problems):
         return None
     if not standstill and (first := _next_action(view, plans, stuck)) is not None:
@@ -128,23 +128,26 @@ def _running_text(running: Mapping[str, Action], step: PhaseProgress | None, tra
     return f"{text}; retrying: {transient[0].message}" if transient else text
 
 
-def _attempts_text(view: ClusterView, plans: Mapping[str, PhasePlan]) -> str:
-    """Return how often something has failed, and when an action is tried next. Return "" if nothing was counted.
+def _attempts_text(view: ClusterView, plans: Mapping[str, PhasePlan], problem: Problem) -> str:
+    """Return how often this problem has occurred, and when its action is tried next. Return "" if nothing was counted.
 
     If the attempt is due but waits, the text names that wait, because the failure's cause may be long gone.
     """
-    failed = {key: f for key, f in view.failures.items() if not f.problem.terminal and not f.problem.housekeeping}
-    silent = (h.failures for h in view.hosts.values() if h.error is not None and not h.error.terminal)
-    count = max((*(f.count for f in failed.values()), *silent), default=0)
-    if not count:
-        return ""
-    if not failed:
-        return f" (attempt {count})"
-    first = min(failed, key=lambda key: failed[key].retry_at)
-    if wait := waits_of_retries(view, plans).get(first):
-        return f" (attempt {count}); the next attempt waits for {wait}"
-    due = failed[first].retry_at - view.monotonic
-    return f" (attempt {count}, next in {max(due, 0):.0f} s)"
+    key = next((key for key, each in view.failures.items() if _is_same(each.problem, problem)), None)
+    if key is None:
+        host = view.hosts.get(problem.host)
+        count = host.failures if host is not None and host.error is not None else 0
+        return f" (attempt {count})" if count else ""
+    failure = view.failures[key]
+    if wait := waits_of_retries(view, plans).get(key):
+        return f" (attempt {failure.count}); the next attempt waits for {wait}"
+    due = failure.retry_at - view.monotonic
+    return f" (attempt {failure.count}, next in {max(due, 0):.0f} s)"
+
+
+def _is_same(one: Problem, other: Problem) -> bool:
+    """Return True if these are the same problem. Its remedy is reworded on the way to the status."""
+    return (one.phase, one.host, one.message) == (other.phase, other.host, other.message)
 
 
 def _next_action(view: ClusterView, plans: Mapping[str, PhasePlan], stuck: AbstractSet[str]) -> Action | None:

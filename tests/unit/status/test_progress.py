@@ -32,6 +32,28 @@ def test_a_retry_that_is_held_back_names_its_wait(now, host, wait, expected):
 
 
 @pytest.mark.parametrize(
+    ("named", "expected"),
+    [
+        pytest.param({"host": "m1"}, "it failed (attempt 2, next in 30 s)", id="its retry is the later one"),
+        pytest.param({"host": "w1"}, f"it failed (attempt 5); the next attempt waits for {WAIT}", id="its retry waits"),
+        pytest.param({"host": "w1", "remedy": "reworded"}, f"it failed (attempt 5); the next attempt waits for {WAIT}", id="its remedy"),
+        pytest.param({"host": "w1", "phase": "other"}, "it failed", id="another phase has found it"),
+        pytest.param({"host": "w1", "message": "it is odd"}, "it is odd", id="it is another problem of the host"),
+    ],
+)
+def test_the_count_and_the_wait_are_those_of_the_problem_that_is_named(named, expected):
+    later, waiting = Action("join", JOIN, "m1"), Action("join", JOIN, "w1", waiting_for=WAIT)
+    first = failure(later.key)["failures"][later.key]
+    second = replace(first, count=5, problem=replace(first.problem, host="w1"), retry_at=10.0)
+    view = view_of({"failures": {later.key: first, waiting.key: second}, "monotonic": 30.0})
+    problems = (replace(first.problem, **named),)
+
+    work = work_under_way(view, {"join": PhasePlan((later, waiting))}, {}, problems, None, causes=(), waiting_for="", standstill=False)
+
+    assert work.message == expected
+
+
+@pytest.mark.parametrize(
     ("terminal", "now", "host", "wait", "is_named"),
     [
         pytest.param(True, 70.0, "m1", WAIT, True, id="it is due and waits"),
