@@ -69,7 +69,8 @@ class _Cache(Generic[K, V]):
                 continue
             self._reading[key] = asyncio.Event()
             try:
-                self._known[key] = (monotonic(), await self._outcome(key))
+                outcome = await self._outcome(key)
+                self._known[key] = (monotonic(), outcome)
             finally:
                 self._reading.pop(key).set()
         _, outcome = self._known[key]
@@ -78,7 +79,7 @@ class _Cache(Generic[K, V]):
         return outcome
 
     def _is_fresh(self, key: K) -> bool:
-        """Return True if the last read of this key began at most `CACHE_SECONDS` ago."""
+        """Return True if the last read of this key ended at most `CACHE_SECONDS` ago. From its start, a slow read would never count."""
         if key not in self._known:
             return False
         read_at, _ = self._known[key]

@@ -10,15 +10,16 @@ from simulator import clock
 
 
 class FakeSecrets:
-    """Answers each read after a second."""
+    """Answers each read after a second, unless a test sets another time."""
 
     def __init__(self):
         self.reads = []
         self.error = None
+        self.seconds = 1
 
     async def read(self, key):
         self.reads.append(key)
-        await asyncio.sleep(1)
+        await asyncio.sleep(self.seconds)
         if self.error is not None:
             raise self.error
         return f"{key}-{len(self.reads)}"
@@ -69,6 +70,14 @@ def test_a_secret_is_read_again_after_expiry_and_after_forget():
         assert await cache.get("a") == "a-2"
         await asyncio.sleep(CACHE_SECONDS + 1)
         assert await cache.get("a") == "a-3"
+
+    run(test)
+
+
+def test_a_read_that_takes_longer_than_the_cache_keeps_it_still_counts():
+    async def test(secrets, cache):
+        secrets.seconds = CACHE_SECONDS + 1
+        assert await asyncio.wait_for(asyncio.gather(cache.get("a"), cache.get("a")), 600) == ["a-1", "a-1"]
 
     run(test)
 
