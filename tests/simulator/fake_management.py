@@ -17,6 +17,8 @@ from sealcluster.kube.resources import CONFIGMAPS, SECRETS
 from simulator.fake_store import FakeFolder
 
 PKI_NAMES = ("ca", "etcd", "proxy", "sa")
+CLIENT_PATIENCE = 60
+"""Seconds after which the real client gives up a call, with its retries."""
 
 UPDATES = "/var/log/updates"
 OS_UPDATE = f"echo updated >> {UPDATES} && touch /run/reboot-required"
@@ -27,7 +29,7 @@ class FakeManagement:
     """Records of one cluster. They outlive every operator.
 
     Faults: `conflicts` (number of next writes of the state record that lose to another writer), `down` (every call fails like a server that
-    answers 503), `lost` (PKI Secrets that somebody deleted).
+    answers 503), `frozen` (calls get no answer until that ends, or the client gives up), `lost` (PKI Secrets that somebody deleted).
     """
 
     def __init__(self, cluster: str = "demo", latency: float = 0.02) -> None:
@@ -43,6 +45,7 @@ class FakeManagement:
         self.lost: set[str] = set()
         self.conflicts = 0
         self.down = False
+        self.frozen = False
         self.users: dict[tuple[str, str], tuple[dict[str, bytes], int]] = {}
         """Users' Secrets and ConfigMaps, by kind and name: data and version."""
         self.history: list[StateRecord] = []
@@ -61,6 +64,12 @@ class FakeManagement:
 
     async def _call(self) -> None:
         await asyncio.sleep(self.latency)
+        waited = 0
+        while self.frozen:
+            if waited == CLIENT_PATIENCE:
+                raise TransientError("calling the management API: no answer", reason=Reason.PROGRESSING_WITH_RETRY)
+            await asyncio.sleep(1)
+            waited += 1
         if self.down:
             raise TransientError("calling the management API: 503 Service Unavailable", reason=Reason.PROGRESSING_WITH_RETRY)
 

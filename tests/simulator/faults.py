@@ -160,9 +160,11 @@ async def _drift(sim: Simulation, fault: Fault) -> None:
 
 
 async def _management(sim: Simulation, fault: Fault) -> None:
-    sim.management.down = True
+    """Let the management API refuse all calls, or answer none."""
+    kind = "frozen" if fault.target % 2 else "down"
+    setattr(sim.management, kind, True)
     await asyncio.sleep(fault.seconds)
-    sim.management.down = False
+    setattr(sim.management, kind, False)
 
 
 async def _conflicts(sim: Simulation, fault: Fault) -> None:

@@ -29,6 +29,7 @@ from weakref import WeakValueDictionary
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import retried, worded
+from sealcluster.core.cluster_facts import NodeFacts
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import Fenced, JobFailed, StateConflict, TerminalError, TransientError
 from sealcluster.core.facts import HostFacts, JobFacts, JournalEntry, Snapshot
@@ -38,6 +39,7 @@ from sealcluster.core.ops import OWN_FAILURE, PIECE, EtcdMember, File, Job, JobR
 from sealcluster.core.plan import Action
 from sealcluster.core.ports import PKI, Backups, FactsQuery, Fence, Management, Opened, PartFiles, Progress, Records, Workload
 from sealcluster.core.ports.power import BmcTarget, Power, System
+from sealcluster.core.ports.workload import Remains
 from sealcluster.core.safety.authorisation import Loss, reason_to_refuse
 from sealcluster.core.state import StateRecord
 from sealcluster.core.state.hosts import InventoryEntry
@@ -49,7 +51,7 @@ from sealcluster.engine.hosts.bmc_access import bmc_target
 from sealcluster.engine.hosts.observations import ReturnedFacts
 from sealcluster.engine.images.upload_meter import UploadMeter
 from sealcluster.engine.observer import Observer
-from sealcluster.engine.records.fenced_workload import fenced
+from sealcluster.engine.records.fenced_workload import await_confirmation, fenced
 from sealcluster.engine.records.state_store import StateStore
 from sealcluster.render.part_files import tar_files
 
@@ -446,6 +448,16 @@ class Executor:
     def workload(self) -> Workload:
         """A client of the API of the cluster that we manage. Each change raises Fenced if another operator has taken over."""
         return fenced(self._observer.workload(), self._confirm_holder)
+
+    async def free_node_if(self, is_off: Callable[[], Awaitable[bool]], node: NodeFacts, taint: str) -> Remains | None:
+        """Run one round of `Workload.free_node` if the host is off, and return what is left. Return None if it is not off.
+
+        The state record is read first, because that can take a minute, in which somebody may power the host on.
+        """
+        await await_confirmation(self._confirm_holder)
+        if not await is_off():
+            return None
+        return await self._observer.workload().free_node(node.name, node.uid, taint)
 
 
 def _hash_pieces(part: str, path: Path) -> Pieces:

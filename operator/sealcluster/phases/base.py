@@ -21,6 +21,7 @@ from typing import ClassVar, Protocol
 
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.status import HostState
+from sealcluster.core.cluster_facts import NodeFacts
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.facts import HostFacts, Snapshot
 from sealcluster.core.hosts.inspection import HostInspection
@@ -29,6 +30,7 @@ from sealcluster.core.ops import File, Job, JobResult, Pieces
 from sealcluster.core.plan import Action, ActionType, PhasePlan, action_key
 from sealcluster.core.ports import PKI, Certs, Clock, Opened, Progress, Records, Workload
 from sealcluster.core.ports.power import Power, System
+from sealcluster.core.ports.workload import Remains
 from sealcluster.core.safety.permits import Permit
 from sealcluster.core.state import StateRecord
 from sealcluster.core.state.hosts import InventoryEntry
@@ -152,6 +154,9 @@ class Executor(Protocol):
     @property
     def workload(self) -> Workload:
         """The API of the managed cluster. Each change raises Fenced if another operator has taken over."""
+
+    async def free_node_if(self, is_off: Callable[[], Awaitable[bool]], node: NodeFacts, taint: str) -> Remains | None:
+        """Run one round of `Workload.free_node`, unless `is_off` denies just before it that the host is off. Return None then."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -39,6 +39,9 @@ JOIN_JOBS = frozenset({JOIN_JOB, RESET_JOB})
 JOIN_TIMEOUT = 600.0
 """Seconds after which a join is ended on its host."""
 
+READ_RECORD_STEP = "read-state-record"
+"""The step of a failure that was waiting for the records. It says nothing about the change that was to follow."""
+
 REACHABLE_API_SERVER = for_health("a reachable API server")
 CLOSED_PORTS = for_person("closed ports to be opened")
 """What joins wait for."""

@@ -4,18 +4,16 @@ import asyncio
 
 import pytest
 
-from sealcluster.api import Reason
 from sealcluster.core.errors import Fenced
 from sealcluster.core.state.power import OutageStep
-from sealcluster.phases.steps import drains, switching
+from sealcluster.phases.steps import drains
 from sim.add_ons.common import SOON, having, simulate_with
-from sim.hosts.test_dead_hosts import add_database, send, with_proofs, without_a_trace
+from sim.hosts.test_dead_hosts import add_database, send, without_a_trace
 from sim.hosts.test_repair_evidence import with_pod
 from sim.hosts.test_repairs import REBUILDING, sicken
 from sim.simulate import cluster, job_runs, simulate
 from sim.updates.common import images, push
 from simulator.add_ons import entry
-from simulator.dead_hosts import with_bmcs
 from simulator.model.user_pods import App
 
 HOSTS = ("m1", "w1", "w2")
@@ -168,53 +166,3 @@ def test_it_does_not_take_a_host_out_of_service_that_is_back():
         assert await changes_after_waking(suspended) == []
 
     simulate(cluster(*HOSTS), scenario, prepare=lambda sim: sim.settled())
-
-
-@pytest.mark.parametrize("seconds", [10, 25])
-def test_a_short_outage_of_the_records_is_no_failed_round_of_a_drain(seconds):
-    async def scenario(sim):
-        await sim.settled()
-        await in_the_drain_of_a_removal(sim)
-        began = sim.model.now()
-        sim.management.down = True
-        await asyncio.sleep(seconds)
-        assert not sim.last.view.failures
-        sim.management.down = False
-        await sim.until(lambda report: any(problem.reason is Reason.DRAIN_BLOCKED and problem.terminal for problem in report.problems))
-        assert sim.model.now() - began > 270, "the default timeout is five minutes"
-
-    simulate(cluster(*HOSTS, images=images(), **REBUILDING), scenario)
-
-
-def test_a_drain_that_waits_for_the_records_does_not_keep_its_host_from_repairs():
-    async def scenario(sim):
-        await sim.settled()
-        await in_the_drain_of_an_update(sim)
-        sim.management.down = True
-        units = sim.machine("w1").units
-        units.stop("kubelet", sim.model.now())
-        await sim.until(lambda _: units.active("kubelet"), 900)
-
-    simulate(cluster(*HOSTS, images=images(), **REBUILDING), scenario)
-
-
-def test_a_host_that_is_powered_on_while_the_records_are_awaited_is_not_taken_out_of_service(monkeypatch):
-    await_freed, records_are_down = switching.await_freed, asyncio.Event()
-
-    async def scenario(sim):
-        async def without_records_at_first(*arguments):
-            sim.management.down = not records_are_down.is_set()
-            records_are_down.set()
-            return await await_freed(*arguments)
-
-        monkeypatch.setattr(switching, "await_freed", without_records_at_first)
-        send(sim, "off:w1")
-        await asyncio.wait_for(records_are_down.wait(), 900)
-        await asyncio.sleep(3)
-        sim.model.power_on(sim.machine("w1"))
-        await asyncio.sleep(50)
-        sim.management.down = False
-        await without_a_trace(sim)
-        assert "workload: free w1" not in sim.operators[-1].effects.names
-
-    with_proofs(with_bmcs(cluster(*HOSTS)), scenario)

@@ -118,10 +118,10 @@ def spec(**fields):
     return change
 
 
-def failed(key, count=1, **problem):
+def failed(key, count=1, step="", **problem):
     """The action with this key has failed so often."""
     phase, name, *_ = key.split("/")
-    failure = Failure(count, Problem(Reason.ETCD_UNHEALTHY, "it has failed", name, phase, **{"terminal": False, **problem}), 0.0)
+    failure = Failure(count, Problem(Reason.ETCD_UNHEALTHY, "it has failed", name, phase, **{"terminal": False, **problem}), 0.0, step=step)
     return lambda view: replace(view, failures={**view.failures, key: failure})
 
 

@@ -1,16 +1,17 @@
 """Every change in the cluster's API asks the state record first, and no read does."""
 
+import asyncio
 import inspect
-from contextlib import nullcontext
 from unittest.mock import create_autospec
 
 import pytest
 
 from sealcluster.core.errors import Fenced, TransientError
 from sealcluster.core.ports import Workload
-from sealcluster.engine.records import fenced_workload
+from sealcluster.engine.async_utils import Coalesced, monotonic
 from sealcluster.engine.records.fenced_workload import READS, fenced
-from tables import table
+from sealcluster.rules.names import READ_RECORD_STEP
+from simulator import clock
 
 METHODS = {name for name, _ in inspect.getmembers(Workload, inspect.iscoroutinefunction)}
 CHANGES = {
@@ -42,22 +43,25 @@ async def test_a_read_needs_no_records():
     assert await fenced(api, superseded).pods_on("w1") == [{"kind": "Pod"}]
 
 
-@table(
-    ("change", "delay", "is_sent"),
-    {
-        "the records answer soon": ("free_node", 10, True),
-        "the host may have power by now": ("free_node", 11, False),
-        "the change rests on no fresh check": ("delete_node", 11, True),
-    },
-)
-async def test_a_late_confirmation_does_not_let_an_outdated_check_count(monkeypatch, change, delay, is_sent):
-    times = [0]
-
-    async def confirm_holder():
-        times.append(delay)
-
-    monkeypatch.setattr(fenced_workload, "monotonic", lambda: times[-1])
+@pytest.mark.parametrize(("seconds", "message"), [(3, "refused"), (600, "no answer within 60 s")], ids=["they refuse", "they hang"])
+def test_all_changes_give_up_after_a_minute_without_records(seconds, message):
     api = create_autospec(Workload, instance=True)
-    with nullcontext() if is_sent else pytest.raises(TransientError, match="took 11 s"):
-        await getattr(fenced(api, confirm_holder), change)("w1", "uid")
-    assert getattr(api, change).called == is_sent
+
+    async def refuse():
+        await asyncio.sleep(seconds)
+        raise TransientError("refused")
+
+    async def change(client):
+        began = monotonic()
+        with pytest.raises(TransientError) as raised:
+            await client.delete_node("w1", "uid")
+        return round(monotonic() - began), raised.value.step, raised.value.message
+
+    async def main():
+        client = fenced(api, Coalesced(refuse))
+        return await asyncio.gather(*(change(client) for _ in range(100)))
+
+    results = clock.run(main())
+    assert {(waited, step) for waited, step, _ in results} == {(60, READ_RECORD_STEP)}
+    assert message in results[0][2]
+    assert api.mock_calls == []

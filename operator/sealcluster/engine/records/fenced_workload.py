@@ -5,13 +5,12 @@ that its successor has put back into service, or delete an add-on that is wanted
 """
 
 import asyncio
-import math
 from collections.abc import Awaitable, Callable
 from typing import Any, cast
 
 from sealcluster.core.errors import TransientError
 from sealcluster.core.ports import Workload
-from sealcluster.engine.async_utils import monotonic
+from sealcluster.rules.names import READ_RECORD_STEP
 
 READS = frozenset(
     {
@@ -45,16 +44,26 @@ because its host gets no repair while it runs.
 """
 PAUSE = 2.0
 """Seconds between two attempts to read them."""
-LONGEST_DELAYS = {"free_node": 10.0}
-"""The changes that rest on a check just before them, and the seconds for which that check holds.
-
-The pods and volumes of a host may be freed only while it is off. A host that is powered on needs longer than this to start a pod.
-"""
 
 
 def fenced(workload: Workload, confirm_holder: Callable[[], Awaitable[None]]) -> Workload:
     """Return a client that calls `confirm_holder` before each change. That function raises Fenced if another operator has taken over."""
     return cast("Workload", _FencedWorkload(workload, confirm_holder))
+
+
+async def await_confirmation(confirm_holder: Callable[[], Awaitable[None]]) -> None:
+    """Call `confirm_holder` until the records answer. Raises TransientError after `PATIENCE`, also if a call still hangs."""
+    last = TransientError(f"reading the state record: no answer within {PATIENCE:.0f} s")
+    try:
+        async with asyncio.timeout(PATIENCE):
+            while True:
+                try:
+                    return await confirm_holder()
+                except TransientError as error:
+                    last = error
+                await asyncio.sleep(PAUSE)
+    except TimeoutError:
+        raise TransientError(last.message, reason=last.reason, remedy=last.remedy, step=READ_RECORD_STEP) from last
 
 
 class _FencedWorkload:
@@ -70,27 +79,7 @@ class _FencedWorkload:
             return method
 
         async def change(*args: object, **options: object) -> object:
-            asked = monotonic()
-            await self._await_confirmation()
-            delay = monotonic() - asked
-            if delay > LONGEST_DELAYS.get(name, math.inf):
-                raise TransientError(
-                    f"reading the state record took {delay:.0f} s, so the host is checked again before its Node is changed",
-                    remedy="if this lasts, find out why the management cluster's API answers so slowly",
-                )
+            await await_confirmation(self._confirm_holder)
             return await method(*args, **options)
 
         return change
-
-    async def _await_confirmation(self) -> None:
-        """Ask until the records answer. After `PATIENCE`, raise the error of the last attempt."""
-        end = monotonic() + PATIENCE
-        while True:
-            try:
-                await self._confirm_holder()
-            except TransientError:
-                if monotonic() >= end:
-                    raise
-                await asyncio.sleep(PAUSE)
-            else:
-                return

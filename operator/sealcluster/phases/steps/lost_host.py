@@ -16,15 +16,19 @@ A Node turns NotReady 50 s after its host's end. A storage driver that takes lon
 """
 
 
-async def await_freed(context: Context, node: NodeFacts, taint: str, is_off: Callable[[], Awaitable[bool]] | None = None) -> bool:
+async def _is_off_for_good() -> bool:
+    """Return True. A person has acknowledged the loss of the host, so there is nobody else to ask."""
+    return True
+
+
+async def await_freed(context: Context, node: NodeFacts, taint: str, is_off: Callable[[], Awaitable[bool]] = _is_off_for_good) -> bool:
     """Free the Node of its pods and volume attachments while its host is off, for at most `LONGEST_WAIT`. Return True if none is left.
 
     This must happen before the Node is deleted. Afterwards, Kubernetes misses its out-of-service taint and waits six
     minutes to detach a volume.
     """
     waited = 0.0  # counted, not compared with a clock: that may jump
-    while is_off is None or await is_off():
-        left = await context.executor.workload.free_node(node.name, node.uid, taint)
+    while (left := await context.executor.free_node_if(is_off, node, taint)) is not None:
         if left.is_empty:
             return True
         text = f"{left.pods} pods and {left.attachments} volume attachments are left"

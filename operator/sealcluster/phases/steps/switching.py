@@ -16,7 +16,17 @@ from sealcluster.core.state.power import Cause, Outage, OutageStep
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.phases.steps.lost_host import POLL_SECONDS, await_freed
-from sealcluster.rules.power.outages import CALL_OFF, FORGET, FREE, SWITCH_OFF, NextStep, Reading, next_step, step_after_freeing
+from sealcluster.rules.power.outages import (
+    CALL_OFF,
+    FORGET,
+    FREE,
+    SWITCH_OFF,
+    NextStep,
+    Reading,
+    has_returned,
+    next_step,
+    step_after_freeing,
+)
 from sealcluster.rules.power.proof import proven_system, reason_not_to_switch, system_in_outage
 from sealcluster.rules.power.requests import with_cut_called_off
 
@@ -117,7 +127,8 @@ class Switching:
         await self._record(outage.at(step_after_freeing(outage), self._context.clock.now()))
 
     async def _is_off(self) -> bool:
-        """Return True if a person has said that the host is off, or its BMC says so at this moment."""
+        """Return True if the host's BMC says at this moment that it is off. A person's word holds until the host is seen running."""
         if self._outage.cause == Cause.IS_OFF:
-            return True
+            view = await self._context.executor.look_again(())  # only the API, because a host that is off takes long not to answer
+            return self._name in view.hosts and not has_returned(view, view.hosts[self._name], self._outage)
         return (await own_system(self._context, self._view, self._host)).power == Power.OFF

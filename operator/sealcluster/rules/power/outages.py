@@ -27,7 +27,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.disruption.disruption import reason_not_to_disrupt
-from sealcluster.rules.names import POWER, REACHABLE_API_SERVER
+from sealcluster.rules.names import POWER, REACHABLE_API_SERVER, READ_RECORD_STEP
 from sealcluster.rules.power.proof import proven_system, reason_not_to_switch
 from sealcluster.rules.power.repair import has_absent_bmc, is_dead, is_overdue, is_own_host, still_needs_repair
 from sealcluster.rules.power.requests import (
@@ -153,7 +153,9 @@ def _call_off(why: str) -> NextStep:
 
 
 def _towards_free(view: ClusterView, host: HostView, outage: Outage) -> NextStep:
-    is_hindered = not view.cluster.reachable or view.hold is not None or action_key(POWER, host.name, FREE) in view.failures
+    failure = view.failures.get(action_key(POWER, host.name, FREE))
+    has_failed = failure is not None and failure.step != READ_RECORD_STEP  # without the records, it cannot be powered on either
+    is_hindered = not view.cluster.reachable or view.hold is not None or has_failed
     is_given_up = view.deleting or (is_hindered and abs(view.now - outage.time) >= FREE_DEADLINE)
     if is_given_up and step_after_freeing(outage) is OutageStep.SWITCH_ON:
         return NextStep(SKIP_FREE, "it must not stay off", then=OutageStep.SWITCH_ON)
@@ -208,7 +210,7 @@ def _wait_before_cut(view: ClusterView, host: HostView, outage: Outage) -> Wait 
         return view.hold.waiting_for
     urgent = is_still_urgent(view, host, outage)
     is_drained = drain_of(view, host).holds_for(Purpose.MAINTENANCE)
-    may_run_pods = not (urgent or is_dead(view, host) or is_drained or _has_nothing_to_drain(view, host))
+    may_run_pods = not (urgent or is_dead(view, host) or is_drained or _has_nothing_to_drain(view, host, outage))
     if may_run_pods and outage.drains:
         return waits.for_step("its drain", "maintenance", host.name)
     if may_run_pods and needs_drain(view, host) is UNKNOWN:
@@ -218,11 +220,15 @@ def _wait_before_cut(view: ClusterView, host: HostView, outage: Outage) -> Wait 
     return reason_not_to_disrupt(view, host, Stops.POWER, urgent=urgent)
 
 
-def _has_nothing_to_drain(view: ClusterView, host: HostView) -> bool:
-    """Return True if the API shows no Node of the host. While no API answers, only a bare machine is known to have no pods."""
+def _has_nothing_to_drain(view: ClusterView, host: HostView, outage: Outage) -> bool:
+    """Return True if the API shows no Node of the host.
+
+    While no API answers, only a bare machine is known to have no pods. One that needed a drain at the request may only have lost its files.
+    """
     if view.cluster.reachable:
         return view.node(host) is None
-    return host.facts is not None and not view.joined(host) and not host.has_begun_to_join
+    is_bare = host.facts is not None and not view.joined(host) and not host.has_begun_to_join
+    return is_bare and not outage.drains
 
 
 def is_drained_for_outage(view: ClusterView, host: HostView) -> bool:

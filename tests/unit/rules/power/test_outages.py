@@ -8,7 +8,7 @@ from sealcluster.core.ports.workload import OFF_FOR_NOW, OUT_OF_SERVICE
 from sealcluster.core.state.hosts import MAINTENANCE
 from sealcluster.core.state.power import Cause, OutageStep
 from sealcluster.core.unknown import UNKNOWN
-from sealcluster.rules.names import REACHABLE_API_SERVER
+from sealcluster.rules.names import REACHABLE_API_SERVER, READ_RECORD_STEP
 from sealcluster.rules.power.outages import (
     AWAIT_OFF,
     CALL_OFF,
@@ -91,8 +91,9 @@ def held(wait):
         "it has no Node to drain": ([cutting(drains=True), no_node("w1")], CUT),
         "it was reverted, and its Node is left": ([cutting(drains=True), facts("w1", journal={})], held("its drain")),
         "no API shows its Node": ([cutting(drains=True), NO_API], held("its drain")),
-        "no API answers, but it is bare": ([cutting(drains=True), NO_API, not_joined("w1")], CUT),
-        "no API answers in its join": ([cutting(drains=True), NO_API, not_joined("w1"), WITH_KUBELET], held("its drain")),
+        "no API answers, but it is bare": ([NO_API, not_joined("w1")], CUT),
+        "it only looks bare since its drain began": ([cutting(drains=True), NO_API, not_joined("w1")], held("its drain")),
+        "no API answers in its join": ([NO_API, not_joined("w1"), WITH_KUBELET], held("a reachable API server")),
         "it has died in its drain": ([cutting(drains=True), DEAD], CUT),
         "it was dead, and works again": ([], called_off("come back")),
         "it has rebooted": ([cutting(drains=True), DRAINED, REBOOTED], called_off("come back")),
@@ -170,6 +171,7 @@ ENDED = during(Cause.CYCLE, OutageStep.ENDED, drains=True)
         "that has lacked it for less": ([during(Cause.CYCLE, OutageStep.FREE, 179), NO_API], AWAITS_API),
         "the host is to stay off anyway": ([during(Cause.OFF, OutageStep.FREE, 180), NO_API], AWAITS_API),
         "the failover keeps failing": ([FREEING, failed("power/w1/free")], GIVES_UP),
+        "only the records have not answered": ([FREEING, failed("power/w1/free", step=READ_RECORD_STEP)], NextStep(FREE)),
         "it lacks confirmed records": ([FREEING, RECORDS_IN_DOUBT], GIVES_UP),
         "a deletion needs the host": ([during(Cause.CYCLE, OutageStep.FREE), DELETING], GIVES_UP),
         "its BMC has left the spec": ([FREEING, removed("w1")], AWAITS_HOST),
