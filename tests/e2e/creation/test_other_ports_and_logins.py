@@ -4,7 +4,7 @@ import pytest
 
 from sealab.machines import MachineSpec
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(900), pytest.mark.xdist_group("other-ports")]
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 
 
 @pytest.fixture(scope="module")

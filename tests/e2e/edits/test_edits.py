@@ -11,7 +11,7 @@ from sealab.errors import LabError
 from sealab.machines import MachineSpec
 from sealab.versions import KUBERNETES
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800), pytest.mark.xdist_group("edits")]
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 
 MANIFESTS = "/etc/kubernetes/manifests"
 

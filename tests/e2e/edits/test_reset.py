@@ -8,7 +8,7 @@ import pytest
 from labkit.cleanliness import assert_clean, picture
 from labkit.product import commands, wait_for
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200), pytest.mark.xdist_group("reset")]
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200)]
 
 
 @pytest.fixture(scope="module")

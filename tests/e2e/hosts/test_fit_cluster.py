@@ -13,7 +13,7 @@ from labkit.traffic import ApiClient
 from sealab.mirror import FLANNEL
 from sealab.versions import KUBERNETES
 
-pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(1800), pytest.mark.xdist_group("fit-cluster")]
+pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(1800)]
 
 IMAGES = (f"kubernetes:{KUBERNETES}", FLANNEL, "hello:v1")
 CONTROL_PLANE, WORKER = ["m1", "m2", "m3"], "m4"

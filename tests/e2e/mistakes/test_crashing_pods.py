@@ -11,7 +11,7 @@ from labkit.broken_images import with_broken
 from labkit.product import IMAGES, LAB_KUBEADM
 from labkit.sickness import FIVE_MINUTES, assert_named
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400), pytest.mark.xdist_group("crashing-pods")]
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400)]
 
 GOOD, NETWORK = IMAGES[:2]
 WRONG_FLAG = {**LAB_KUBEADM, "cluster": {"apiServer": {"extraArgs": [{"name": "no-such-flag", "value": "1"}]}}}

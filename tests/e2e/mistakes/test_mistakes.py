@@ -9,7 +9,7 @@ from labkit.cleanliness import assert_clean, picture
 from labkit.product import wait_for
 from sealab.versions import KUBERNETES
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200), pytest.mark.xdist_group("mistakes")]
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200)]
 
 IMAGES = (f"rough:{KUBERNETES}", "lab-cni:v1", "hello:v1")
 

@@ -12,7 +12,7 @@ from sealab import faults
 from sealab.mirror import FLANNEL
 from sealab.versions import KUBERNETES
 
-pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(1800), pytest.mark.xdist_group("pod-network")]
+pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(1800)]
 
 IMAGES = (f"kubernetes:{KUBERNETES}", FLANNEL, "hello:v1")
 CONTROL_PLANE, WORKERS = ["m1"], ["m2", "m3"]

@@ -20,7 +20,7 @@ from sealab.machines.systems import EL
 from sealab.mirror import FLANNEL
 from sealcluster.api import REPAIR_ANNOTATION
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800), pytest.mark.xdist_group("sick-hosts")]
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 
 CONTROL_PLANE, WORKERS = ("m1", "m2", "m3"), ("m4", "m5")
 REGISTRY = "/var/lib/sealos/data/ha/rootfs/registry/docker"

@@ -17,7 +17,7 @@ from labkit.sickness import FAULTS, FIVE_MINUTES, Fault, assert_a_pod_starts, as
 from sealab import faults
 from sealab.mirror import FLANNEL
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800), pytest.mark.xdist_group("silent-faults")]
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 
 HOSTS = ("m1", "m2", "m3", "m4")
 SYSTEM = ("-n", "kube-system")
