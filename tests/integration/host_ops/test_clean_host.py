@@ -99,6 +99,40 @@ async def test_a_source_filter_that_the_owner_has_turned_on_since_stays_on(clean
     assert m1.file(name).read_text() == "1\n"
 
 
+SAVED_RANGE, IMAGE_RANGE = "20000\t60000", "1024\t65535"
+
+
+@pytest.mark.parametrize(
+    ("owner_s_values", "running", "expected"),
+    [
+        pytest.param([], IMAGE_RANGE, SAVED_RANGE, id="only the image has set it"),
+        pytest.param(["20000   60000"], IMAGE_RANGE, SAVED_RANGE, id="the image has overridden the owner's file"),
+        pytest.param(["20000 60000\r\n"], IMAGE_RANGE, SAVED_RANGE, id="that file has the line ends of Windows"),
+        pytest.param(["30000 60000", "20000 60000"], IMAGE_RANGE, SAVED_RANGE, id="that file has overridden the distribution's"),
+        pytest.param(["20000 60000"], "5000\t60000", "5000\t60000", id="the owner has set another value by hand"),
+        pytest.param(["20000 60000", "10000 60000"], IMAGE_RANGE, IMAGE_RANGE, id="the owner no longer wants the saved value"),
+        pytest.param(["20000 60000", "1024 65535"], IMAGE_RANGE, IMAGE_RANGE, id="the owner wants the image's value"),
+    ],
+)
+async def test_a_sysctl_of_the_image_is_restored_if_the_owner_s_files_agree(cleanable, owner_s_values, running, expected):
+    """The owner's files lack the last line end, and follow a directory and a line without a name."""
+    m1, name, path = cleanable, "net.ipv4.ip_local_port_range", "/proc/sys/net/ipv4/ip_local_port_range"
+    await done(m1, Claim("c1", "m1"))
+    (m1.box.state / "settings").write_text(f"{path}:{SAVED_RANGE}\n")
+    files = {
+        path: f"{running}\n",
+        "/etc/sysctl.conf": f"{name} = 1024 65535 # sealos\n",
+        "/etc/sysctl.d/05-directory.conf/file": "",
+        "/etc/sysctl.d/06-no-name.conf": f"= {name}\n",
+        **{f"/etc/sysctl.d/1{number}-owner.conf": f"{name}={value}" for number, value in enumerate(owner_s_values)},
+    }
+    for file, text in files.items():
+        m1.file(file).parent.mkdir(parents=True, exist_ok=True)
+        m1.file(file).write_text(text)
+    await done(m1, CleanHost(ROOT))
+    assert m1.file(path).read_text() == f"{expected}\n"
+
+
 async def test_other_files_in_root_s_kube_directory_survive(cleanable):
     m1 = cleanable
     await done(m1, Claim("c1", "m1"))

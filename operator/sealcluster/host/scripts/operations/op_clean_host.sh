@@ -20,15 +20,23 @@ systemctl disable -q sealcluster-address.service 2>/dev/null
 if [ -d "$R$root/scripts" ]; then
 	PATH="$PATH:$R$root/bin"
 fi
-setting_names() {
-	cat "$R/etc/sysctl.conf" "$R"/etc/sysctl.d/*.conf 2>/dev/null | sed -n 's/^[ \t-]*\([A-Za-z0-9_./-]*\)[ \t]*=.*/\1/p' | tr . / | sort -u
+# Prints the sysctls of the files in /etc in the order in which they are applied.
+# Each line has the path below /proc/sys and the value, with one space between all words.
+configured_settings() {
+	grep -h -s -a '' "$R"/etc/sysctl.d/*.conf "$R/etc/sysctl.conf" | tr -d '\r' |
+		sed -n 's/^[ \t-]*\([A-Za-z0-9_./][A-Za-z0-9_./-]*\)[ \t]*=\([^#]*\).*/\1 \2/p' |
+		awk '{ gsub(/\./, "/", $1); $1 = $1; print }'
+}
+# saved_setting <name>: prints the value that the sysctl had when the host was claimed.
+saved_setting() {
+	sed -n "s|^/proc/sys/$1:||p" "$S/settings"
 }
 note_proxy_mode
 cilium_settings=''
 if [ -e "$R/run/cilium" ] || [ -e "$R/etc/sysctl.d/99-zzz-override_cilium.conf" ]; then
 	cilium_settings='net/ipv4/conf/all/rp_filter=0 net/ipv4/fib_multipath_use_neigh=1 kernel/timer_migration=0'
 fi
-setting_names >in/settings || printf 'the list of kernel settings is incomplete: %s\n' "$(disk_usage "$d")"
+configured_settings | sort -u >in/settings || printf 'the list of kernel settings is incomplete: %s\n' "$(disk_usage "$d")"
 if [ -n "$only_prepared" ]; then
 	cluster_directories=''
 else
@@ -141,9 +149,18 @@ release_ports
 rm -f "$R/etc/sysctl.d/90-sealcluster-ipv6.conf"
 # Restore the saved kernel settings: those from removed configuration files, and those that kubelet and kube-proxy change.
 if [ -s "$S/settings" ]; then
-	setting_names >in/settings.left
+	configured_settings | sort -u >in/settings.left
 	{
-		comm -23 in/settings in/settings.left | grep -v -x -F "$reserved"
+		comm -23 in/settings in/settings.left | while read -r name value; do
+			[ "$name" != "$reserved" ] || continue
+			# If the owner's files name it too, the removed value must still be in force, and their last line must ask for the saved one.
+			last_line=$(configured_settings | awk -v name="$name" '$1 == name' | tail -n 1)
+			if [ -n "$last_line" ]; then
+				[ "$(tr '\t' ' ' 2>/dev/null <"$R/proc/sys/$name")" = "$value" ] || continue
+				[ "$last_line" = "$name $(saved_setting "$name" | tr '\t' ' ')" ] || continue
+			fi
+			printf '%s\n' "$name"
+		done
 		for name in kernel/panic kernel/panic_on_oops kernel/keys/root_maxkeys kernel/keys/root_maxbytes vm/overcommit_memory vm/panic_on_oom \
 			net/ipv4/ip_forward net/ipv4/conf/all/route_localnet net/netfilter/nf_conntrack_max \
 			net/netfilter/nf_conntrack_tcp_timeout_established net/netfilter/nf_conntrack_tcp_timeout_close_wait; do
@@ -156,7 +173,7 @@ if [ -s "$S/settings" ]; then
 		# It comes last, because the kernel turns it on when forwarding ends. ufw and hardened hosts have it off.
 		echo net/ipv4/conf/all/accept_redirects
 	} | while read -r name; do
-		old=$(sed -n "s|^/proc/sys/$name:||p" "$S/settings")
+		old=$(saved_setting "$name")
 		[ -n "$old" ] && [ -w "$R/proc/sys/$name" ] && [ "$(cat "$R/proc/sys/$name")" != "$old" ] || continue
 		printf '%s\n' "$old" >"$R/proc/sys/$name" || printf 'setting %s: not restored to %s\n' "$name" "$old"
 	done
