@@ -46,5 +46,5 @@ def _names(line: str, address: str, port: int) -> str:
 
 
 def _match(text: str, address: str, port: int) -> tuple[Keys, Keys, Keys]:
-    found = asyncssh.import_known_hosts(text).match(address, address, port if port != 22 else None)
+    found = asyncssh.import_known_hosts(text).match(address, "", port if port != 22 else None)
     return tuple(found[0]), tuple(found[1]), tuple(found[2])

@@ -44,6 +44,11 @@ def test_known_hosts_of_another_port():
     assert trust.accepts(A)
 
 
+def test_a_host_with_a_dns_name_is_found_under_that_name():
+    trust = Trust.of(HostKeyPolicy(known_hosts=f"cp1.example.com {line_of(A)}\n"), "h1", "cp1.example.com", 22)
+    assert (trust.accepts(A), trust.accepts(B)) == (True, False)
+
+
 def test_checking_cannot_be_turned_off():
     assert Trust.of(HostKeyPolicy(), "h1", "10.0.0.1", 22).known_hosts == ([], [], [])
 
