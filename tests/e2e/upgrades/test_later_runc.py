@@ -13,7 +13,7 @@ from sealab.versions import KUBERNETES, PREVIOUS
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(3600)]
 
-LATER = later_runc.VERSION.removeprefix("v")
+LATER, BUILT = later_runc.VERSION.removeprefix("v"), later_runc.BUILD.removeprefix("v")
 
 
 def runc_on(machine):
@@ -32,7 +32,7 @@ def test_one_edit_brings_a_later_runc_and_an_upgrade_and_a_join_keep_it(site, mo
         root = {"name": "kubernetes", "ref": f"kubernetes:{PREVIOUS}"}
         document["spec"]["images"] = [root, {"name": "flannel", "ref": FLANNEL}]
         here.apply(document, timeout=1200)
-        assert runc_on(first) != LATER
+        assert runc_on(first) != BUILT
 
         for wrong, code in (("1.6.0", 2), ("1.5.99", 3)):
             root["minimumVersions"] = {"runc": wrong}
@@ -42,15 +42,15 @@ def test_one_edit_brings_a_later_runc_and_an_upgrade_and_a_join_keep_it(site, mo
 
         root["minimumVersions"] = minimums
         here.apply(document, timeout=1200)
-        assert runc_on(first) == LATER
+        assert runc_on(first) == BUILT
 
         here.cli("upgrade", "--to", KUBERNETES, "--yes", *state, timeout=1200)
-        assert runc_on(first) == LATER
+        assert runc_on(first) == BUILT
 
     root["ref"] = f"kubernetes:{KUBERNETES}"
     document["spec"]["hosts"].append(here.row("m2", "worker"))
     here.apply(document, timeout=1200)
-    assert runc_on(second) == LATER
+    assert runc_on(second) == BUILT
     nodes = Cluster(here.kubeconfig()).get("nodes")["items"]
     assert [node["status"]["nodeInfo"]["kubeletVersion"] for node in nodes] == [KUBERNETES] * 2
     assert f"runc {LATER}: 2/2" in here.cli("status", "--exit-code", *state).stdout

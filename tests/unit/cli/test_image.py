@@ -426,19 +426,19 @@ def test_a_bundle_of_a_manifest_serves_each_entry_of_a_chart_with_its_own_values
 
 
 def test_a_site_takes_only_the_bundle_that_has_its_minimum_versions(image, upstream: Upstream) -> None:
-    upstream.add_runc("1.5.4")
+    upstream.add_runc("1.5.5")
     plain = {"name": "kubernetes", "ref": KUBERNETES}
-    fixed = {**plain, "minimumVersions": {"runc": "1.5.4"}}
+    fixed = {**plain, "minimumVersions": {"runc": "1.5.5"}}
     Path("cluster.yaml").write_text(yaml.safe_dump(manifest({"images": [fixed]})))
     image("bundle", KUBERNETES, "--recipe=5", "--file=old.tar")
     site = Site()
     site.takes(plain, "old.tar")
-    with pytest.raises(ImageNotFound, match=r"with runc 1\.5\.4") as raised:
+    with pytest.raises(ImageNotFound, match=r"with runc 1\.5\.5") as raised:
         site.takes(fixed, "old.tar")
     _, _, *words = raised.value.remedy.split("`")[1].replace("FILE", "cluster.yaml").split()
     image(*words, "--file=new.tar")
     site.takes(fixed, "old.tar,new.tar")
-    assert site.records["kubernetes"].runtime_patches == {"runc": "1.5.4"}
+    assert site.records["kubernetes"].runtime_patches == {"runc": "1.5.5"}
     with pytest.raises(ImageNotFound) as raised:
         site.takes(plain, "new.tar")
     assert "other minimumVersions" in raised.value.remedy

@@ -360,8 +360,8 @@ def test_constants_that_have_moved_are_named() -> None:
 
 
 async def test_minimum_versions_replace_only_their_downloads_and_can_be_rebuilt(upstream: Upstream, mirrored: ImageSettings) -> None:
-    runc = upstream.add_runc("1.5.4")
-    minimums = {"containerd": "2.3.8", "runc": "1.5.4"}
+    runc = upstream.add_runc("1.5.5")
+    minimums = {"containerd": "2.3.8", "runc": "1.5.5"}
     plain, fixed = await build(mirrored, origin=Origin(2)), await build(mirrored, origin=Origin(2, minimums=minimums))
     assert {item.name: item.version for item in set(inputs_of(fixed)) - set(inputs_of(plain))} == minimums
     assert programs(mirrored, fixed)["cri/bin/runc"] == upstream.files[runc]
@@ -370,10 +370,10 @@ async def test_minimum_versions_replace_only_their_downloads_and_can_be_rebuilt(
 
 
 async def test_a_minimum_version_must_exist_and_match_its_checksum(upstream: Upstream, mirrored: ImageSettings) -> None:
-    origin = Origin(5, minimums={"runc": "1.5.4"})
-    with pytest.raises(ImageNotFound, match=r"the source has no runc 1\.5\.4") as raised:
+    origin = Origin(5, minimums={"runc": "1.5.5"})
+    with pytest.raises(ImageNotFound, match=r"the source has no runc 1\.5\.5") as raised:
         await build(mirrored, origin=origin)
     assert "minimumVersions.runc" in raised.value.remedy
-    upstream.files[upstream.add_runc("1.5.4")] += b"changed"
+    upstream.files[upstream.add_runc("1.5.5")] += b"changed"
     with pytest.raises(DigestMismatch):
         await build(mirrored, origin=origin)

@@ -37,10 +37,17 @@ async def problems(settings: ImageSettings, arch: str) -> list[str]:
         return [finding.source for finding in await check_sources(shop, 0, [KUBERNETES], [arch]) if finding.problem]
 
 
-@pytest.mark.parametrize(("ref", "oldest"), [("kubernetes:v1.30.0", (2, 3, 8)), ("kubernetes:v1.29.15", (1, 7, 34))])
-def test_containerd_has_the_known_corrections(ref: str, oldest: tuple[int, ...]) -> None:
-    """Before 2.3.8, its AppArmor profile stops signals inside pods on Ubuntu 26.04."""
-    (version,) = (download.version for download in load_recipe().downloads(ref, "amd64") if download.name == "containerd")
+@pytest.mark.parametrize(
+    ("ref", "name", "oldest"),
+    [
+        ("kubernetes:v1.30.0", "containerd", (2, 3, 9)),
+        ("kubernetes:v1.29.15", "containerd", (1, 7, 34)),
+        ("kubernetes:v1.30.0", "runc", (1, 5, 4)),
+        ("kubernetes:v1.29.15", "runc", (1, 5, 4)),
+    ],
+)
+def test_the_runtimes_have_the_known_security_fixes(ref: str, name: str, oldest: tuple[int, ...]) -> None:
+    (version,) = (download.version for download in load_recipe().downloads(ref, "amd64") if download.name == name)
     assert version_numbers(version)[:2] == oldest[:2]
     assert version_numbers(version) >= oldest
 
@@ -100,6 +107,7 @@ def test_what_is_mended_depends_on_version_and_revision() -> None:
     new, old = ("\n".join(mended_since(f"kubernetes:{version}", 2)) for version in ("v1.30.0", "v1.29.15"))
     assert ("AppArmor" in new, "1.7.34" in new) == (True, False)
     assert ("AppArmor" in old, "1.7.34" in old) == (False, True)
+    assert ("CVE-2026-53490" in new, "CVE-2026-53490" in old, "CVE-2026-151720" in old) == (True, False, True)
     assert list(mended_since(KUBERNETES, revisions()[-1])) == list(mended_since("of-a-later-release:v1.0.0", 1)) == []
 
 

@@ -125,23 +125,23 @@ class Upstream(Registry):
         minor = version.split(".")[1]
         self.files["dl.k8s.io/release/stable.txt"] = self.files[f"dl.k8s.io/release/stable-1.{minor}.txt"] = version.encode()
         self.files[f"raw.githubusercontent.com/kubernetes/kubernetes/{version}/cmd/kubeadm/app/constants/constants.go"] = CONSTANTS.encode()
-        runc = "github.com/opencontainers/runc/releases/download/v1.5.3/runc"
-        sums = []
         for arch in ARCHITECTURES:
             for name in ("kubeadm", "kubelet", "kubectl"):
                 self.add_file(f"dl.k8s.io/release/{version}/bin/linux/{arch}/{name}", self.program(name, version, arch))
-            self.files[f"{runc}.{arch}"] = self.program("runc", "", arch)
-            sums.append(f"{sha(self.files[f'{runc}.{arch}'])}  runc.{arch}\n")
             self._add_archives(minor, arch)
-        signed = f"-----BEGIN PGP SIGNED MESSAGE-----\nHash: SHA256\n\n{''.join(sums)}-----BEGIN PGP SIGNATURE-----\n"
-        self.files[f"{runc}.sha256sum"] = signed.encode()
+        for release in ("1.5.3", "1.5.4"):
+            runc = f"github.com/opencontainers/runc/releases/download/v{release}/runc"
+            self.files |= {f"{runc}.{arch}": self.program("runc", "", arch) for arch in ARCHITECTURES}
+            sums = "".join(f"{sha(self.files[f'{runc}.{arch}'])}  runc.{arch}\n" for arch in ARCHITECTURES)
+            signed = f"-----BEGIN PGP SIGNED MESSAGE-----\nHash: SHA256\n\n{sums}-----BEGIN PGP SIGNATURE-----\n"
+            self.files[f"{runc}.sha256sum"] = signed.encode()
         components = [f"kube-{name}:{version}" for name in ("apiserver", "controller-manager", "scheduler", "proxy")]
         for name in (*components, "coredns/coredns:v1.12.1", "pause:3.10.1", "etcd:3.6.5-0", "etcd:3.5.24-0", "etcd:3.5.27-0"):
             self.add_container(f"registry.k8s.io/{name}")
         self.add_container("docker.io/library/haproxy:3.2.26-alpine")
 
     def _add_archives(self, minor: str, arch: str) -> None:
-        containerds = ("2.3.7", "2.3.8") if int(minor) >= 30 else ("1.7.32", "1.7.34", "1.7.36")
+        containerds = ("2.3.7", "2.3.8", "2.3.9") if int(minor) >= 30 else ("1.7.32", "1.7.34", "1.7.36")
         github = "github.com/{}/releases/download/v{}/".format
         archives = {
             github("kubernetes-sigs/cri-tools", f"1.{minor}.0") + f"crictl-v1.{minor}.0-linux-{arch}.tar.gz": (".sha256", ["crictl"]),

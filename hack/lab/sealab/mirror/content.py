@@ -92,7 +92,7 @@ def _parts(ref: str, *, arm64: bool, upgrades: bool = True) -> list[_Part]:
     if name == operator_sources.NAME:
         return [_Part(name, operator_sources.inputs(), operator_sources.write)]
     if ref == later_runc.REF:
-        return [_Part(name, [origin(name, version), Path(later_runc.__file__).read_text()], later_runc.write)]
+        return [_Part(name, [origin(name, later_runc.BUILD), Path(later_runc.__file__).read_text()], later_runc.write)]
     if name == "cilium":
         return [_Part(name, cilium.inputs(), cilium.write)]
     if name == cloudnative_pg.NAME:

@@ -15,12 +15,13 @@ from sealab.oci import Blobs, Entry, layer
 from sealab.oci.images import link_or_copy
 from sealab.versions import COMPILED, HELM_4, minor
 
-_CONTAINERD = ("2.3.7", "2.3.8")
+_CONTAINERD = ("2.3.7", "2.3.8", "2.3.9")
 _CONTAINERD_17 = ("1.7.32", "1.7.34", "1.7.36")
+_RUNC = ("1.5.3", "1.5.4")
 _REGISTRY = ("3.1.2", "3.1.3")
 _CRICTL = tuple(f"1.{number}.0" for number in range(23, 38))
 """The lab has one build of each. It is served under all these versions."""
-_RUNC, _CNI = "1.5.3", "1.9.1"
+_CNI = "1.9.1"
 _CONTAINERD_PROGRAMS = ("containerd", "containerd-shim-runc-v2", "ctr")
 
 _BARE, _LINE, _NAMED = "{digest}", "{digest}\n", "{digest}  {name}\n"
@@ -88,9 +89,10 @@ def write_runtime(folder: Path, arch: str, *, earlier_recipes: bool = True) -> N
 
     # A static runc for another architecture would need its C libraries too, so that one is Debian's.
     runc = foreign(["runc"], arch) / "usr/sbin/runc" if arch else binary("runc")
-    release = github("opencontainers/runc", _RUNC)
-    link_or_copy(runc, release / f"runc.{cpu}")
-    (release / "runc.sha256sum").write_text(_SIGNED.format(lines="".join(_runc_checksums(release))))
+    for version in _RUNC:
+        release = github("opencontainers/runc", version)
+        link_or_copy(runc, release / f"runc.{cpu}")
+        (release / "runc.sha256sum").write_text(_SIGNED.format(lines="".join(_runc_checksums(release, version))))
 
 
 def write_containerd_17(folder: Path, cpu: str) -> None:
@@ -105,9 +107,9 @@ def _write_containerd(folder: Path, programs: Mapping[str, Path], versions: Iter
         _publish(archive, release / f"containerd-static-{version}-linux-{cpu}.tar.gz", ".sha256sum", _NAMED)
 
 
-def _runc_checksums(release: Path) -> Iterable[str]:
+def _runc_checksums(release: Path, version: str) -> Iterable[str]:
     """One file covers the whole release. Files that the lab lacks get a checksum of their name."""
-    for name in ("libseccomp-2.6.0.tar.gz", "runc.386", "runc.amd64", "runc.arm64", "runc.s390x", f"runc-{_RUNC}.tar.xz"):
+    for name in ("libseccomp-2.6.0.tar.gz", "runc.386", "runc.amd64", "runc.arm64", "runc.s390x", f"runc-{version}.tar.xz"):
         file = release / name
         digest = _sha256(file) if file.exists() else hashlib.sha256(name.encode()).hexdigest()
         yield _NAMED.format(digest=digest, name=name)
