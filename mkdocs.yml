@@ -90,7 +90,6 @@ nav:
   - Simulation: design/simulation.md
   - Tests on lab machines: design/testing.md
   - Performance: performance.md
-  - Older releases: design/development-builds.md
   - Exact rules:
     - Hosts: design/hosts.md
     - Joins and moves: design/joins-and-moves.md

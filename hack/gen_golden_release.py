@@ -1,7 +1,7 @@
-"""Writes tests/golden/releases/<commit>/: what a release offered and stored, written by the code of that release.
+"""Writes tests/golden/releases/<commit>/: what a release stored, written by the code of that release.
 
 Run it once per release. It unpacks the commit and runs `golden_release_writer.py` with that commit's packages. A folder
-that exists is never written again.
+that exists is never written again. The release's list of commands, options and fields replaces tests/golden/interface.txt.
 """
 
 import argparse
@@ -16,6 +16,7 @@ from simulator.release_records import folder_digest
 
 ROOT = Path(__file__).resolve().parent.parent
 GOLDEN = Path("tests/golden/releases")
+INTERFACE = Path("tests/golden/interface.txt")
 
 
 def write(commit: str, source: Path) -> Path:
@@ -43,6 +44,7 @@ def main() -> int:
         return 1
     with tempfile.TemporaryDirectory() as source:
         shutil.copytree(write(commit, Path(source)), target)
+    (target / INTERFACE.name).replace(ROOT / INTERFACE)
     print(f'Add this to DIGESTS in tests/unit/cli/test_releases.py: "{commit}": "{folder_digest(target)}"')
     return 0
 

@@ -13,7 +13,7 @@ from sealab import paths
 from sealab.mirror import FLANNEL
 from sealab.registry import Registry
 
-LAST_RELEASE, LAST_COMMIT = "0.4.0", "4d136e63"
+LAST_RELEASE, LAST_COMMIT = "0.5.0", "1c82659a"
 APPLICATION = "hello:v1"
 
 

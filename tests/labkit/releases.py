@@ -19,8 +19,8 @@ from sealab.archives import extract
 from sealab.command import output_tail, run
 from sealab.paths import CACHE
 
-STAND_IN = "4d136e63"
-"""Commit of 0.4.0, which is taken for the last release as long as no release has a tag. Its CustomResourceDefinition lacks fields."""
+STAND_IN = "1c82659a"
+"""Commit of 0.5.0, which is taken for the last release as long as no release has a tag."""
 
 
 @contextmanager

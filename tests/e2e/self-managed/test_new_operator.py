@@ -22,7 +22,7 @@ def other_containers(own):
     return {pod["metadata"]["name"]: [status["containerID"] for status in pod["status"]["containerStatuses"]] for pod in pods}
 
 
-@pytest.mark.parametrize("release", ["576c959d", "cc3347f3", "99cd3660", "2e895b59", "4d136e63"])
+@pytest.mark.parametrize("release", ["576c959d", "cc3347f3", "99cd3660", "2e895b59", "4d136e63", "1c82659a"])
 def test_only_the_operator_is_replaced(site, tmp_path, release):
     releases.unpack(release, tmp_path / "source")
     # No earlier release can set up a host with GNU awk.

@@ -7,9 +7,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 spec:
   replicas: 0
   strategy:
@@ -25,7 +25,7 @@ spec:
       labels:
         app.kubernetes.io/name: sealcluster
         app.kubernetes.io/instance: sealcluster
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
       annotations:
         kubectl.kubernetes.io/default-container: operator
     spec:
@@ -43,7 +43,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: operator
-        image: registry.example/sealcluster-operator:0.5.0
+        image: registry.example/sealcluster-operator:0.6.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false

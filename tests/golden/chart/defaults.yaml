@@ -7,9 +7,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 spec:
   podSelector:
     matchLabels:
@@ -32,9 +32,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 automountServiceAccountToken: false
 ---
 # Source: sealcluster/templates/rbac-users.yaml
@@ -45,9 +45,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
 - apiGroups: [sealcluster.io]
@@ -66,9 +66,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -84,9 +84,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 rules:
   - apiGroups: [sealcluster.io]
     resources: [sealclusters]
@@ -112,9 +112,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -133,9 +133,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
@@ -151,9 +151,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -172,9 +172,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 spec:
   selector:
     app.kubernetes.io/name: sealcluster
@@ -194,9 +194,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 spec:
   replicas: 1
   strategy:
@@ -212,7 +212,7 @@ spec:
       labels:
         app.kubernetes.io/name: sealcluster
         app.kubernetes.io/instance: sealcluster
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
       annotations:
         kubectl.kubernetes.io/default-container: operator
     spec:
@@ -230,7 +230,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: operator
-        image: registry.example/sealcluster-operator:0.5.0
+        image: registry.example/sealcluster-operator:0.6.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false

@@ -7,9 +7,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 spec:
   podSelector:
     matchLabels:
@@ -39,9 +39,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 spec:
   maxUnavailable: 1
   selector:
@@ -58,9 +58,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
   annotations:
     example.io/role: seal
 automountServiceAccountToken: false
@@ -74,9 +74,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 data:
   ca.crt: "-----BEGIN CERTIFICATE-----\nMIIBexample\n-----END CERTIFICATE-----\n"
 ---
@@ -89,9 +89,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
   annotations:
     example.io/backup: "no"
 spec:
@@ -110,9 +110,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
 - apiGroups: [sealcluster.io]
@@ -131,9 +131,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -149,9 +149,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 rules:
   - apiGroups: [sealcluster.io]
     resources: [sealclusters]
@@ -177,9 +177,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -198,9 +198,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 rules:
 - apiGroups: [""]
   resources: [secrets]
@@ -215,9 +215,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
@@ -233,9 +233,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -254,9 +254,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -275,9 +275,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
   annotations:
     example.io/internal: "yes"
 spec:
@@ -299,9 +299,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
   annotations:
     example.io/scrape: "yes"
 spec:
@@ -323,9 +323,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
 spec:
   replicas: 2
   strategy:
@@ -343,7 +343,7 @@ spec:
       labels:
         app.kubernetes.io/name: sealcluster
         app.kubernetes.io/instance: sealcluster
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         example.io/pod: "1"
       annotations:
         kubectl.kubernetes.io/default-container: operator
@@ -367,7 +367,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: operator
-        image: registry.example:5000/seal/operator:0.5.0@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef
+        image: registry.example:5000/seal/operator:0.6.0@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef
         imagePullPolicy: Always
         securityContext:
           allowPrivilegeEscalation: false
@@ -520,9 +520,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
     prometheus: main
 spec:
   groups:
@@ -850,9 +850,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
     prometheus: main
 spec:
   selector:

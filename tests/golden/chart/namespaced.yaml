@@ -7,9 +7,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
     team: platform
 spec:
   podSelector:
@@ -42,9 +42,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
     team: platform
 automountServiceAccountToken: false
 ---
@@ -57,9 +57,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
     team: platform
 rules:
 - apiGroups: [coordination.k8s.io]
@@ -76,9 +76,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
     team: platform
 rules:
   - apiGroups: [sealcluster.io]
@@ -106,9 +106,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
     team: platform
 rules:
   - apiGroups: [sealcluster.io]
@@ -136,9 +136,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
     team: platform
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -158,9 +158,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
     team: platform
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -180,9 +180,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
     team: platform
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -202,9 +202,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
     team: platform
 spec:
   replicas: 1
@@ -221,7 +221,7 @@ spec:
       labels:
         app.kubernetes.io/name: sealcluster
         app.kubernetes.io/instance: sealcluster
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         team: platform
       annotations:
         kubectl.kubernetes.io/default-container: operator
@@ -332,9 +332,9 @@ metadata:
   labels:
     app.kubernetes.io/name: sealcluster
     app.kubernetes.io/instance: sealcluster
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: sealcluster-0.5.0
+    helm.sh/chart: sealcluster-0.6.0
     team: platform
     prometheus: main
 spec:

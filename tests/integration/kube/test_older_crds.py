@@ -20,7 +20,7 @@ from simulator.fake_kube import FakeKube
 
 CRD = "crds/sealclusters.sealcluster.io.yaml"
 GOLDEN = ROOT / "tests/golden/releases"
-RELEASES = sorted(file.parent.name for file in GOLDEN.glob("*/interface.txt"))
+RELEASES = sorted(file.parent.name for file in GOLDEN.glob("*/cluster"))
 
 
 def crd_of(release):

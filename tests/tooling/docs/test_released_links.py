@@ -21,7 +21,7 @@ NAMED = [
     ("upgrades.md", "## Roll back an upgrade"),
 ]
 """Each page that a message or the chart names, with what the reader is sent there for."""
-INTERFACES = sorted((ROOT / "tests/golden/releases").glob("*/interface.txt"))
+GOLDEN = ROOT / "tests/golden"
 
 
 def headings(page):
@@ -29,7 +29,7 @@ def headings(page):
 
 
 def released(kind):
-    return {name for path in INTERFACES for name in re.findall(rf"^{kind} (\w+)$", path.read_text(), re.MULTILINE)}
+    return set(re.findall(rf"^{kind} (\w+)$", (GOLDEN / "interface.txt").read_text(), re.MULTILINE))
 
 
 @pytest.mark.parametrize(("page", "text"), NAMED)
@@ -44,7 +44,7 @@ def test_the_link_of_every_released_alert_leads_to_its_runbook():
 
 
 def test_every_page_that_a_released_chart_names_exists():
-    values = [path.with_name("values.yaml").read_text() for path in INTERFACES]
+    values = [path.read_text() for path in GOLDEN.glob("releases/*/values.yaml")]
     named = {name for text in values for name in re.findall(r"\bdocs/([\w/-]+\.md)", text)}
     assert "runbooks.md" in named
     assert [name for name in named if not (DOCS / name).exists()] == []

@@ -63,8 +63,8 @@ def test_each_avoided_word_is_in_the_word_list():
     assert [word for word in AVOIDED if f"| {word} |" not in WORD_LIST] == []
 
 
-def test_commit_hashes_stand_only_in_the_notes_on_older_releases():
-    assert [name_of(page) for page in PAGES if COMMIT.search(page.read_text())] == ["docs/design/development-builds.md"]
+def test_commit_hashes_stand_only_in_the_changelog():
+    assert [name_of(page) for page in PAGES if COMMIT.search(page.read_text())] == ["CHANGELOG.md"]
 
 
 def test_the_figures_are_stated_without_targets():
