@@ -17,6 +17,8 @@ from sealcluster.cli.environment import Environment
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.options import CommonOptions, Format
 from sealcluster.cli.output.heartbeat import Heartbeat
+from sealcluster.cli.output.terminal import echo
+from sealcluster.core.safety.redact import escaped_in_quotes
 
 if TYPE_CHECKING:
     from sealcluster.cli.output.progress import ProgressLines
@@ -57,9 +59,9 @@ class Context:
             with Heartbeat(lambda: print_message(f"still {text}")):
                 yield
             return
-        from rich.console import Console  # noqa: PLC0415 - rich is slow to load; only commands that draw need it
+        from sealcluster.cli.output.colors import make_console, styled  # noqa: PLC0415 - rich is slow to load
 
-        with Console(stderr=True).status(text):
+        with make_console(stderr=True).status(styled(text)):
             yield
 
     def progress(self, cluster: str) -> ProgressLines:
@@ -78,23 +80,21 @@ def make_context(ctx: typer.Context, common: CommonOptions) -> Context:
 def emit(document: Mapping[str, Any], output: Format) -> None:
     """Prints a result as JSON or YAML."""
     if output is Format.JSON:
-        typer.echo(json.dumps(document, indent=2, ensure_ascii=False))
+        echo(escaped_in_quotes(json.dumps(document, indent=2, ensure_ascii=False)))
     else:
         from sealcluster.cli.state.records import to_yaml  # noqa: PLC0415 - it loads the models, which `image` does without
 
-        typer.echo(to_yaml(document).rstrip("\n"))
+        echo(to_yaml(document).rstrip("\n"))
 
 
 def show(lines: Sequence[str]) -> None:
     """Prints a result as text. Coloured on a terminal, unless NO_COLOR or TERM=dumb is set."""
     if sys.stdout.isatty():
-        from rich.console import Console  # noqa: PLC0415 - rich is slow to load; only commands that draw need it
+        from sealcluster.cli.output.colors import colorize, make_console  # noqa: PLC0415 - rich is slow to load
 
-        from sealcluster.cli.output.colors import colorize  # noqa: PLC0415 - it imports rich
-
-        Console(highlight=False).print(colorize(lines), soft_wrap=True, end="")
+        make_console().print(colorize(lines), soft_wrap=True, end="")
     else:
-        typer.echo("\n".join(lines))
+        echo("\n".join(lines))
 
 
 def present(output: Format, lines: Sequence[str], document: Mapping[str, Any]) -> None:

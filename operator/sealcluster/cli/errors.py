@@ -4,19 +4,21 @@ from __future__ import annotations
 
 import errno
 import logging
-import sys
 from collections.abc import Sequence
 from typing import Any
 
 import typer
 import typer.core
+from typer.exceptions import TyperException
 
 from sealcluster.api import InvalidSealCluster
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import on_command_line
 from sealcluster.cli import habits, log_files
+from sealcluster.cli.output.terminal import echo
 from sealcluster.core.errors import SealError, TerminalError
 from sealcluster.core.safety.masking import current_mask, own_mask
+from sealcluster.core.safety.redact import escaped
 
 log = logging.getLogger("sealcluster.cli")
 
@@ -53,7 +55,7 @@ class ErrorHandlingGroup(typer.core.TyperGroup):
         first = args[0].partition("=")[0] if args else ""
         known = {word for option in self.get_params(ctx) for word in option.opts}
         if first.startswith("-") and first not in (*known, "--") and not ctx.resilient_parsing:
-            ctx.fail(f"There is no option {first} here: put options after the command. For the version, pass --version.")
+            ctx.fail(f"There is no option {escaped(first)} here: put options after the command. For the version, pass --version.")
         return super().parse_args(ctx, args)
 
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
@@ -87,8 +89,11 @@ class ErrorHandlingGroup(typer.core.TyperGroup):
                 raise
             print_message(f"{error.strerror or error}{f': {error.filename}' if error.filename else ''}")
             raise typer.Exit(FAILED) from error
+        except TyperException as error:  # a usage error, which typer reports, may quote an argument
+            error.message = escaped(error.message)
+            raise
         except Exception as error:
-            if type(error).__module__.startswith(("click", "typer")):  # Exit, Abort and usage errors: typer reports them
+            if type(error).__module__.startswith(("click", "typer")):  # Exit and Abort: typer reports them
                 raise
             raise _internal_error(error) from error
 
@@ -104,8 +109,8 @@ def _internal_error(error: Exception) -> typer.Exit:
 def print_message(text: str, remedy: str = "", output: Sequence[str] = ()) -> None:
     """Prints a message to standard error, without secrets. The `output` of a failed step and the remedy follow it."""
     mask = current_mask()
-    typer.echo(f"sealcluster: {mask(text)}", err=True, file=sys.stderr)
+    echo(f"sealcluster: {mask(text)}", err=True)
     for line in output:
-        typer.echo(f"    {mask(line)}", err=True, file=sys.stderr)
+        echo(f"    {mask(line)}", err=True)
     if remedy:
-        typer.echo(f"  remedy: {mask(on_command_line(remedy))}", err=True, file=sys.stderr)
+        echo(f"  remedy: {mask(on_command_line(remedy))}", err=True)

@@ -7,8 +7,10 @@ import sys
 from datetime import UTC, datetime
 from pathlib import Path
 
+from sealcluster.cli.output.terminal import echo
 from sealcluster.cli.state import private_files
 from sealcluster.core.safety.masking import current_mask
+from sealcluster.core.safety.redact import escaped
 
 MAX_BYTES = 4 << 20
 """A larger log file is renamed to `<name>.1` when a command starts."""
@@ -47,14 +49,14 @@ class LineFormatter(logging.Formatter):
     """``2026-01-31 12:00:00.000Z WARNING host=m1 phase=claim message``, followed by the traceback, if any."""
 
     def format(self, record: logging.LogRecord) -> str:
-        """Returns the text without secrets."""
+        """Returns the text without secrets and control characters."""
         when = datetime.fromtimestamp(record.created, UTC).isoformat(sep=" ", timespec="milliseconds").replace("+00:00", "Z")
         fields = " ".join(f"{n}={record.__dict__[n]}" for n in _FIELDS if record.__dict__.get(n) not in {None, ""})
         # The library for retries has the same message every time, and the cause in an attribute.
         retried = record.__dict__.get("stamina.caused_by")
         message = f"trying again after {retried}" if retried else record.getMessage()
         text = f"{when} {record.levelname} {fields + ' ' if fields else ''}{message}"
-        return current_mask()(text + ("\n" + self.formatException(record.exc_info) if record.exc_info else ""))
+        return escaped(current_mask()(text + ("\n" + self.formatException(record.exc_info) if record.exc_info else "")))
 
 
 class _PrivateFileHandler(logging.FileHandler):
@@ -84,4 +86,4 @@ class _PrivateFileHandler(logging.FileHandler):
         """Reports the first error."""
         if not self._reported:
             self._reported = True
-            sys.stderr.write(f"sealcluster: cannot write the log {self.path}: {sys.exc_info()[1]}\n")
+            echo(f"sealcluster: cannot write the log {self.path}: {sys.exc_info()[1]}", err=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import os
 import shlex
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
@@ -15,8 +16,12 @@ from typer.exceptions import TyperException
 from sealcluster.cli import habits
 from sealcluster.cli.context import TYPED, Context, make_context
 from sealcluster.cli.errors import print_message
+from sealcluster.cli.input.parsers import comma_separated
 from sealcluster.cli.options import ClusterArgument, ClusterInPlaceOfArgument, CommonOptions
 from sealcluster.core.errors import invalid_spec
+
+FOREIGN_COMMAND = "-- COMMAND"
+"""The name of an argument whose words are a command for another shell. Only the first of them must not be empty."""
 
 
 def flatten_options(function: Callable[..., None]) -> Callable[..., None]:
@@ -81,7 +86,7 @@ class Command(typer.core.TyperCommand):
     """A command whose help text names arguments as the usage line does, without types."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        """Says what to type instead of an option of sealos, and warns of a value that a later one replaces."""
+        """Refuses empty values, says what to type instead of an option of sealos, and warns of a value that a later one replaces."""
         if ctx.resilient_parsing:
             return super().parse_args(ctx, args)
         ctx.meta[TYPED] = (self.name, *args)
@@ -93,6 +98,7 @@ class Command(typer.core.TyperCommand):
                 ctx.fail(f"There is no option {option}: {instead}.")
             raise
         if "help" not in values:
+            _refuse_empty(self.get_params(ctx), values, args)
             self._refuse_habits(ctx, values, strays)
         for parameter, times in Counter[Any](given).items():
             if times > 1 and not (parameter.multiple or parameter.count or parameter.is_flag):
@@ -129,6 +135,30 @@ class Command(typer.core.TyperCommand):
                 formatter.write_dl(arguments)
         with formatter.section("Options"):
             formatter.write_dl([record for record in options if record is not None])
+
+
+def _refuse_empty(parameters: Sequence[Any], values: Mapping[str, Any], typed: Sequence[str]) -> None:
+    """Raises TerminalError for a value of only spaces and commas. A script's unset variable must mean neither all hosts nor a default."""
+    for parameter in parameters:
+        value = values.get(parameter.name)
+        texts = value if isinstance(value, (list, tuple)) else [value]
+        if any(map(_is_empty, texts[:1] if parameter.metavar == FOREIGN_COMMAND else texts)):
+            raise invalid_spec(f"reading {_typed_name(parameter, typed)}: it is empty", "give it a value; in a script, check the variable")
+        # The variables of other tools keep the meaning that they have there.
+        if value is None and str(parameter.envvar).startswith("SEALCLUSTER_") and _is_empty(os.environ.get(parameter.envvar)):
+            raise invalid_spec(f"reading {parameter.envvar}: it is empty", "give it a value, or unset it to use the default")
+
+
+def _is_empty(value: object) -> bool:
+    return isinstance(value, str) and not comma_separated(value)
+
+
+def _typed_name(parameter: Any, typed: Sequence[str]) -> str:
+    """Returns the name of an argument, or that of an option in the spelling that the user chose."""
+    if parameter.param_type_name == "argument":
+        return str(parameter.metavar).strip("-[]. ")
+    words = {word.partition("=")[0] for word in typed}
+    return str(next((option for option in parameter.opts if option in words), parameter.opts[-1]))
 
 
 def _arguments(command: typer.core.TyperCommand, ctx: Any) -> list[Any]:

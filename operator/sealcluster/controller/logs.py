@@ -13,6 +13,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from sealcluster.core.safety.masking import current_mask
+from sealcluster.core.safety.redact import escaped, escaped_in_quotes
 
 FIELDS = ("cluster", "host", "phase", "step", "reason", "why")
 """Fields that `extra` may have, in the order of the output."""
@@ -44,7 +45,7 @@ class JsonFormatter(logging.Formatter):
         }
         if record.exc_info:
             entry["exception"] = mask(self.formatException(record.exc_info))
-        return json.dumps(entry, ensure_ascii=False)
+        return escaped_in_quotes(json.dumps(entry, ensure_ascii=False))
 
 
 class ConsoleFormatter(logging.Formatter):
@@ -55,7 +56,7 @@ class ConsoleFormatter(logging.Formatter):
         fields = fields_of(record)
         where = " ".join(str(fields[name]) for name in ("cluster", "host", "phase") if name in fields)
         line = f"{datetime.fromtimestamp(record.created, UTC):%H:%M:%S} {record.levelname:7} {where + ': ' if where else ''}{record.getMessage()}"
-        return current_mask()(line + ("\n" + self.formatException(record.exc_info) if record.exc_info else ""))
+        return escaped(current_mask()(line + ("\n" + self.formatException(record.exc_info) if record.exc_info else "")))
 
 
 def fields_of(record: logging.LogRecord) -> dict[str, Any]:

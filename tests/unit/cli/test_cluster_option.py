@@ -25,10 +25,9 @@ def test_the_option_means_the_same_as_the_argument(cli, typed):
     assert "absent" in done.err
 
 
-@pytest.mark.parametrize("other", ["two", ""])
-def test_two_different_names_are_refused(cli, other):
-    done = cli("delete", "one", "-c", other, "--reset", "--yes")
-    assert (done.code, f"it names {other}, but the argument names one" in done.err) == (2, True)
+def test_two_different_names_are_refused(cli):
+    done = cli("delete", "one", "-c", "two", "--reset", "--yes")
+    assert (done.code, "it names two, but the argument names one" in done.err) == (2, True)
 
 
 @pytest.mark.parametrize("typed", ["apply", "apply --dry-run", "plan", "preflight", "upgrade --check"])

@@ -216,7 +216,7 @@ def test_a_link_out_of_the_directory_is_refused(image, tmp_path: Path) -> None:
         (("push", KUBERNETES, "kubernetes:v1"), "REGISTRY/REPOSITORY:TAG"),
         *(
             (("push-operator", text), "HOST[:PORT][/PATH]")
-            for text in ("https://127.0.0.1:1", "myself", "127.0.0.1:1/operator:v1", "user:secret@127.0.0.1:1", "", "127.0.0.1:1//a")
+            for text in ("https://127.0.0.1:1", "myself", "127.0.0.1:1/operator:v1", "user:secret@127.0.0.1:1", "127.0.0.1:1//a")
         ),
         (("inspect", "missing.tar"), "there is no such file"),
         (("check", "registry.example/app:v1"), "not a built-in image"),

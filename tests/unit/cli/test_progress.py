@@ -8,7 +8,7 @@ import pytest
 from rich.console import Console
 
 from sealcluster.api import ConditionType, Reason
-from sealcluster.cli.output import live_progress, progress
+from sealcluster.cli.output import colors, progress
 from sealcluster.cli.output.live_progress import LiveDisplay, LiveProgress, make_progress
 from sealcluster.cli.output.progress import ProgressLines
 from sealcluster.cli.output.report_changes import ReportChanges, waiting_for
@@ -174,7 +174,7 @@ def test_live_progress_keeps_important_events_and_restores_the_terminal(scenario
 )
 def test_live_progress_needs_a_terminal_without_the_log(monkeypatch, tty, verbose, kind):
     real = progress.Console
-    monkeypatch.setattr(live_progress, "Console", lambda **how: real(**{**how, "file": io.StringIO(), "force_terminal": tty}))
+    monkeypatch.setattr(colors, "Console", lambda **how: real(**{**how, "file": io.StringIO(), "force_terminal": tty}))
     monkeypatch.setenv("TERM", "xterm")
     assert type(make_progress("default", verbose=verbose)) is kind
 

@@ -20,6 +20,7 @@ from sealcluster.cli.input.request import Request, with_credentials
 from sealcluster.cli.input.ssh_keys import refer_to_keys
 from sealcluster.cli.options import ClusterOptions, Format, LoginOptions, OutputOptions
 from sealcluster.cli.output import differences, preflight_table
+from sealcluster.cli.output.terminal import echo
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import SealError, TerminalError
 from sealcluster.core.hosts.inspection import ForeignNode, HostInspection, Runtime
@@ -63,10 +64,10 @@ def adopt(
     with context.spinner("looking at the cluster"):
         cluster = context.environment.run(_look(context, request))
     checks = cluster.checks()
-    typer.echo("\n".join(preflight_table.lines(checks)), err=True)
+    echo("\n".join(preflight_table.lines(checks)), err=True)
     if any(check.blocks for check in checks):
         raise typer.Exit(errors.BLOCKED)
-    typer.echo("\n".join(differences.lines(cluster.differences())), err=True)
+    echo("\n".join(differences.lines(cluster.differences())), err=True)
     hosts = [_host(node, cluster, spec["hosts"][0]) for node in cluster.first.nodes]
     spec.update(cluster.settings(), hosts=sorted(hosts, key=lambda host: host["roles"]))
     validated(document)

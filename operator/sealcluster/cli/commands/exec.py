@@ -17,6 +17,7 @@ from sealcluster.cli.input.parsers import parse_duration
 from sealcluster.cli.managers.choice import manager_of, recorded_manager
 from sealcluster.cli.options import ClusterOption, ManagementOptions
 from sealcluster.cli.state.settings import Settings
+from sealcluster.cli.typer_support import FOREIGN_COMMAND
 from sealcluster.core.errors import invalid_spec
 from sealcluster.core.ports import Management
 
@@ -24,7 +25,7 @@ from sealcluster.core.ports import Management
 def exec_(
     management: ManagementOptions,
     context: Context,
-    words: Annotated[list[str], typer.Argument(metavar="-- COMMAND", help="Command with its arguments, or one quoted shell text.")],
+    words: Annotated[list[str], typer.Argument(metavar=FOREIGN_COMMAND, help="Command with its arguments, or one quoted shell text.")],
     cluster: ClusterOption = None,
     roles: Annotated[
         list[str] | None,

@@ -9,6 +9,7 @@ import typer
 from sealcluster.cli.context import Context
 from sealcluster.cli.managers.choice import manager_of
 from sealcluster.cli.options import ClusterArgument, ManagementOptions
+from sealcluster.cli.output.terminal import print_secret
 from sealcluster.cli.personal_kubeconfig import DEFAULT_VALIDITY, issue, requested_login
 
 
@@ -20,7 +21,7 @@ def kubeconfig(
     group: Annotated[list[str] | None, typer.Option(metavar="NAME", help="Group of that person. Repeatable.")] = None,
     valid: Annotated[str | None, typer.Option(metavar="DURATION", help=f"Time until it expires (default: {DEFAULT_VALIDITY}).")] = None,
 ) -> None:
-    """Print the admin kubeconfig, or a personal one.
+    """Print the admin kubeconfig, or a personal one. A file into which you redirect it gets mode 0600.
 
     A person has only the rights that role bindings give to the user and the groups. The kubeconfig cannot be revoked.
     """
@@ -29,4 +30,4 @@ def kubeconfig(
     text = manager.kubeconfig()
     if login is not None:
         text = issue(manager.name, text, manager.with_records(lambda records: records.load_pki()), login, context.environment.now())
-    typer.echo(text, nl=False)
+    print_secret(text, "the kubeconfig")

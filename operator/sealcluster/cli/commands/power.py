@@ -97,8 +97,6 @@ def _read(context: Context, manager: Manager, hosts: list[Host]) -> list[Reading
 
 def _ask(manager: Manager, verb: Cause, hosts: list[str], wait: WaitOptions, effect: str = "", *, yes: bool = False) -> None:
     """Has the manager carry the request out. `effect` is what the user must confirm first."""
-    if not all(word.strip(", ") for word in hosts):
-        raise invalid_spec("selecting hosts: a name is empty", "name the host")
     names = tuple(str(host.name) for host in select_hosts(manager.cluster(), hosts=",".join(hosts)))
     if len(names) > 1 and verb is not Cause.IS_OFF:
         raise invalid_spec(f"selecting hosts: power {verb} takes one host, not {len(names)}", "run the command once for each host")

@@ -23,7 +23,7 @@ def repair(
     """
     manager = manager_of(context, management, cluster)
     names = [str(each.name) for each in select_hosts(manager.cluster(), hosts=host)]
-    if len(names) != 1 or not host.strip(", "):
+    if len(names) != 1:
         raise invalid_spec("selecting hosts: repair takes exactly one host", "run the command once for each host")
     if manager.cluster().spec.paused:
         raise invalid_spec(f"asking for a repair: {manager.name} is paused", "set spec.paused to false first")

@@ -8,6 +8,7 @@ import typer
 import yaml
 
 from sealcluster.api.crd import editor_schema
+from sealcluster.cli.output.terminal import echo
 
 _Tool = Annotated[Literal["editor", "kustomize"], typer.Option("--for", metavar="TOOL", help="editor (also for kubeconform) or kustomize.")]
 
@@ -15,4 +16,4 @@ _Tool = Annotated[Literal["editor", "kustomize"], typer.Option("--for", metavar=
 def schema(tool: _Tool = "editor") -> None:
     """Print the JSON schema of a SealCluster, or the schema with which Kustomize merges spec.hosts by name."""
     document = editor_schema() if tool == "editor" else yaml.safe_load((files("sealcluster.api") / "kustomize-schema.yaml").read_text())
-    typer.echo(json.dumps(document, indent=2))
+    echo(json.dumps(document, indent=2))

@@ -22,6 +22,7 @@ from sealcluster.cli.managers.choice import uses_management_cluster
 from sealcluster.cli.masking import Masking
 from sealcluster.cli.options import ClusterArgument, LoginOptions, ManagementOptions, RegistryOptions
 from sealcluster.cli.output import failure_details, preflight_table
+from sealcluster.cli.output.terminal import echo
 from sealcluster.cli.state import private_files
 from sealcluster.cli.state.records import cluster_names
 from sealcluster.core.errors import SealError, invalid_spec
@@ -62,7 +63,7 @@ def support(
     now = context.environment.now()
     file = file or Path(f"sealcluster-support-{moment(now):%Y%m%d-%H%M%S}.tar.gz")
     _write(file, masking.masked(masking.without_free_text(parts)), now)
-    typer.echo(file)
+    echo(str(file))
     print_message("the archive has names and addresses of your hosts, and the output of failed scripts: read it before you publish it")
 
 

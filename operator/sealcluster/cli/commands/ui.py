@@ -16,6 +16,7 @@ import typer
 from sealcluster.cli.context import Context
 from sealcluster.cli.environment import selected_namespace
 from sealcluster.cli.options import ManagementOptions
+from sealcluster.cli.output.terminal import print_secret
 
 if TYPE_CHECKING:
     from sealcluster.kube.client import KubeClient
@@ -82,7 +83,7 @@ async def serve(reader: Reader, port: int, *, browser: bool) -> None:
     application.add_subapp(f"/{secret}/", Pages(authenticate).application())
     async with Server(application, LOOPBACK, port) as server:
         address = f"http://{LOOPBACK}:{server.port}/{secret}/"
-        typer.echo(address)
+        print_secret(f"{address}\n", "the page's address")
         with tempfile.NamedTemporaryFile("w", prefix="sealcluster-", suffix=".html") as start:
             # The browser gets the address through this private file, because every user can read its arguments.
             start.write(f'<!doctype html><meta http-equiv="refresh" content="0; url={address}"><a href="{address}">SealCluster</a>')

@@ -22,6 +22,7 @@ from sealcluster.cli.input.scripts import script_errors, script_warnings
 from sealcluster.cli.input.text_files import display_name
 from sealcluster.cli.input.unknown_effects import unknown_effects
 from sealcluster.cli.options import Format, OutputOptions, refuse_options
+from sealcluster.cli.output.terminal import echo
 from sealcluster.core.errors import invalid_spec
 from sealcluster.render.kubeadm.components import check_host_kubelet, check_kube_proxy, check_kubelet
 from sealcluster.render.kubeadm.convert import read_documents
@@ -146,13 +147,13 @@ def _report(repository: Repository, former: Repository | None, changes: list[dic
         if is_valid and removal_approval(cluster.spec) is RemovalApproval.NEVER:
             print_message(f"warning: {repository.label(file, name)}{_UNGUARDED}")
         if is_valid and output is Format.TEXT:
-            typer.echo(f"{cluster.name if repository.is_one_manifest else name} is valid: {hosts} host{'s' if hosts != 1 else ''}")
+            echo(f"{cluster.name if repository.is_one_manifest else name} is valid: {hosts} host{'s' if hosts != 1 else ''}")
     if output is not Format.TEXT:
         errors = [error._asdict() for error in dict.fromkeys(repository.errors)]
         compared = {} if former is None else {"previousClusters": list(former.entries)}
         emit({"valid": not errors, "clusters": clusters, **compared, "changes": changes, "unchecked": unchecked, "errors": errors}, output)
     elif listed := [change for change in changes if change["type"] in _LISTED]:
-        typer.echo("\n".join(f"{change['cluster']}: {change['message']}" for change in listed))
+        echo("\n".join(f"{change['cluster']}: {change['message']}" for change in listed))
     repository.print_errors()
 
 

@@ -11,13 +11,14 @@ import typer
 from sealcluster import api
 from sealcluster.cli.context import emit
 from sealcluster.cli.options import Format, OutputOptions
+from sealcluster.cli.output.terminal import echo
 
 
 def version(output: OutputOptions) -> None:
     """Print the version."""
     own = metadata.version("sealcluster")
     if output.format is Format.TEXT:
-        typer.echo(f"sealcluster {own}")
+        echo(f"sealcluster {own}")
     else:
         emit({"version": own, "apiVersion": api.API_VERSION, "python": platform.python_version()}, output.format)
 

@@ -11,12 +11,11 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
-import typer
-
 from sealcluster.api import Host, SealCluster
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.targets import target_resolver
+from sealcluster.cli.output.terminal import echo
 from sealcluster.cli.state import private_files
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import SealError, TransientError, invalid_spec
@@ -92,7 +91,7 @@ async def serve(context: Context, cluster: SealCluster, management: Management, 
                 print_message(
                     f"{cluster.name} is at https://{LOOPBACK}:{port} until you press Ctrl-C; in another shell, set KUBECONFIG to:"
                 )
-                typer.echo(file)
+                echo(str(file))
                 await asyncio.Event().wait()
         finally:
             server.close()  # without waiting for clients: a watch never ends

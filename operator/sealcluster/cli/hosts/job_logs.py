@@ -6,8 +6,6 @@ import asyncio
 import secrets
 from collections.abc import Sequence
 
-import typer
-
 from sealcluster.api import Host, SealCluster
 from sealcluster.cli.context import Context
 from sealcluster.cli.environment import Shell
@@ -15,6 +13,7 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.job_log_scripts import LogFollower, show_script
 from sealcluster.cli.hosts.run_command import PrefixedOutput
 from sealcluster.cli.hosts.targets import target_resolver
+from sealcluster.cli.output.terminal import echo
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import SealError
 from sealcluster.core.ports import Management
@@ -33,13 +32,13 @@ async def show_job_logs(context: Context, records: Records, cluster: SealCluster
     management, mask = await _learn_secrets(records, cluster), current_mask()
     target = await (await target_resolver(cluster, management))(host)
     async with context.environment.connect(context.common.root, records.settings()) as connections:
-        typer.echo(f"\njobs on {host.name}, newest last")
+        echo(f"\njobs on {host.name}, newest last")
         script = show_script(jobs, lines, step)
         # The last line of a running job may be incomplete, and so may a secret at its end.
         await connections.shell(target).command(
             script,
             within=READ_TIMEOUT,
-            on_line=lambda line: typer.echo(f"  {mask.log(line, unfinished=True)}"),
+            on_line=lambda line: echo(f"  {mask.log(line, unfinished=True)}"),
             data_mark=f"={secrets.token_hex(8)}",  # no line has it, but it makes this one of our own readers
         )
 

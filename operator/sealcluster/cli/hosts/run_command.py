@@ -6,12 +6,11 @@ import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-import typer
-
 from sealcluster.api import Host, SealCluster
 from sealcluster.api.remedies import on_command_line
 from sealcluster.cli.environment import Connections
 from sealcluster.cli.hosts.targets import target_resolver
+from sealcluster.cli.output.terminal import echo
 from sealcluster.core.errors import SealError
 from sealcluster.core.ports import Management
 
@@ -62,4 +61,4 @@ class PrefixedOutput:
 
     def line(self, host: str, text: str) -> None:
         """Prints one line."""
-        typer.echo(f"{host.ljust(self._width)}  {text}")
+        echo(f"{host.ljust(self._width)}  {text}")

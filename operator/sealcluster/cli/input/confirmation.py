@@ -7,6 +7,7 @@ import sys
 import typer
 
 from sealcluster.core.errors import invalid_spec
+from sealcluster.core.safety.redact import escaped
 
 
 def confirm(verb: str, name: str, effect: str, *, yes: bool) -> None:
@@ -16,13 +17,13 @@ def confirm(verb: str, name: str, effect: str, *, yes: bool) -> None:
     if not sys.stdin.isatty():
         raise invalid_spec(f"confirming to {verb} {name}: there is no terminal to confirm on ({effect})", "pass --yes")
     question = f"{verb.capitalize()} {name}: {effect}. Type the cluster's name to confirm"
-    if typer.prompt(question, err=True, default="", show_default=False) != name:
+    if typer.prompt(escaped(question), err=True, default="", show_default=False) != name:
         raise invalid_spec(f"confirming to {verb} {name}: not confirmed")
 
 
 def answer(question: str) -> str:
     """Asks the user. The end of the input means no."""
     try:
-        return str(typer.prompt(question, err=True, default="", show_default=False)).strip().lower()
+        return str(typer.prompt(escaped(question), err=True, default="", show_default=False)).strip().lower()
     except typer.Abort:
         return "no"

@@ -5,7 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
+from rich.console import Console
 from rich.text import Text
+
+from sealcluster.core.safety.redact import escaped
 
 GOOD = "green"
 BAD = "red"
@@ -43,6 +46,16 @@ _RULES = (
 _STYLES = {"bad": BAD, "warning": WARNING, "good": GOOD, "dim": DIM, "bold": "bold"}
 
 
+def make_console(*, stderr: bool = False, soft_wrap: bool = False) -> Console:
+    """Returns a console that finds neither markup nor names of emojis in a text. Give it what `styled` or `colorize` returns."""
+    return Console(stderr=stderr, soft_wrap=soft_wrap, highlight=False, markup=False, emoji=False)
+
+
+def styled(text: str, style: str = "") -> Text:
+    """Returns the text in one style, with its control characters escaped."""
+    return Text(escaped(text), style)
+
+
 def colorize(lines: Iterable[str]) -> Text:
     """Returns the lines, each with a newline."""
     text = Text(end="")
@@ -52,12 +65,12 @@ def colorize(lines: Iterable[str]) -> Text:
 
 
 def _colorize_line(line: str) -> Text:
-    text = Text(line)
-    found = next((match for rule in _RULES if (match := rule.match(line))), None)
+    text = styled(line)
+    found = next((match for rule in _RULES if (match := rule.match(text.plain))), None)
     for group, word in (found.groupdict() if found else {}).items():
         if found is None or word is None:
             continue
         style = STATES.get(word, ACTIVE) if group == "state" else MARKS[word] if group == "mark" else _STYLES[group]
         # A waiting step is dim as a whole, so that the steps that run now stand out.
-        text.stylize(style, found.start(group), len(line) if word == "·" and "─" in line else found.end(group))
+        text.stylize(style, found.start(group), len(text) if word == "·" and "─" in line else found.end(group))
     return text

@@ -11,10 +11,9 @@ from rich.live import Live
 from rich.progress_bar import ProgressBar
 from rich.spinner import Spinner
 from rich.table import Table
-from rich.text import Text
 
 from sealcluster.api import HostState, HostStatus, SealClusterStatus
-from sealcluster.cli.output.colors import STATES
+from sealcluster.cli.output.colors import STATES, make_console, styled
 from sealcluster.cli.output.progress import ProgressLines
 from sealcluster.cli.output.report_changes import Line, awaited, local_note, waiting_for
 from sealcluster.cli.output.status_tree import StatusView
@@ -28,9 +27,9 @@ OTHER_LINES = 4
 
 def make_progress(cluster: str, *, verbose: bool) -> ProgressLines:
     """Returns a live view for a terminal, else lines. With -v, the log goes to the terminal and would destroy a live view."""
-    console = Console(stderr=True, highlight=False, soft_wrap=True)
+    console = make_console(stderr=True, soft_wrap=True)
     if console.is_terminal and not console.is_dumb_terminal and not verbose:
-        return LiveProgress(cluster, Console(stderr=True, highlight=False))
+        return LiveProgress(cluster, make_console(stderr=True))
     return ProgressLines(console)
 
 
@@ -68,8 +67,8 @@ class LiveProgress(ProgressLines):
 
     def print(self, text: str, style: str = "") -> None:
         """Prints a line above the display, where it stays."""
-        # Text carries its own style, because a style for print() would also colour the display below.
-        self._console.print(Text(f"{self._display.elapsed():6.1f}s {text}", style), soft_wrap=True)
+        # The text carries its own style, because a style for print() would also colour the display below.
+        self._console.print(styled(f"{self._display.elapsed():6.1f}s {text}", style), soft_wrap=True)
 
 
 class LiveDisplay:
@@ -94,13 +93,17 @@ class LiveDisplay:
         head, (title, status) = Table.grid(padding=(0, 1)), self._newest()
         elapsed = f"{int(self.elapsed()) // 60}:{int(self.elapsed()) % 60:02}"
         if status is None:
-            head.add_row(self._spinner.render(time.monotonic()), Text(f"{self._cluster}: connecting to the hosts"), Text(elapsed, "dim"))
+            head.add_row(
+                self._spinner.render(time.monotonic()), styled(f"{self._cluster}: connecting to the hosts"), styled(elapsed, "dim")
+            )
             yield head
             return
-        cells = [self._spinner.render(time.monotonic()), Text(self._cluster, "bold"), Text(title, no_wrap=True, overflow="ellipsis")]
+        heading = styled(title)
+        heading.no_wrap, heading.overflow = True, "ellipsis"
+        cells = [self._spinner.render(time.monotonic()), styled(self._cluster, "bold"), heading]
         if status.progress and status.progress.total:
             cells.append(ProgressBar(total=status.progress.total, completed=status.progress.done, width=24))
-        head.add_row(*cells, Text(elapsed, "dim"))
+        head.add_row(*cells, styled(elapsed, "dim"))
         yield Group(head, self._hosts(status.hosts, max(3, console.size.height - OTHER_LINES)))
 
     def _newest(self) -> tuple[str, SealClusterStatus | None]:
@@ -120,11 +123,11 @@ class LiveDisplay:
             grid.add_column(no_wrap=True, overflow="ellipsis", ratio=1 if column == 3 else None)
         for number, host in enumerate(shown, 1):
             branch = "└─" if number == len(shown) and len(shown) == len(hosts) else "├─"
-            state = Text(host.state.value, STATES.get(host.state.value, ""))
-            grid.add_row(f"{branch} {host.name}", ",".join(host.roles or ()), state, Text(host.message or "", "dim"))
+            state = styled(host.state.value, STATES.get(host.state.value, ""))
+            grid.add_row(styled(f"{branch} {host.name}"), ",".join(host.roles or ()), state, styled(host.message or "", "dim"))
         if len(shown) < len(hosts):
             ready = sum(h.state is HostState.READY for h in hosts)
-            grid.add_row("└─ …", "", "", Text(f"{len(hosts) - len(shown)} more; {ready} of {len(hosts)} are Ready", "dim"))
+            grid.add_row("└─ …", "", "", styled(f"{len(hosts) - len(shown)} more; {ready} of {len(hosts)} are Ready", "dim"))
         return grid
 
 

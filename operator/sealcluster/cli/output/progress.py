@@ -9,6 +9,7 @@ from typing import Self
 
 from rich.console import Console
 
+from sealcluster.cli.output.colors import styled
 from sealcluster.cli.output.heartbeat import Heartbeat
 from sealcluster.cli.output.report_changes import Line, ReportChanges, StatusChanges, awaited, waiting_for
 from sealcluster.cli.output.status_tree import StatusView
@@ -63,4 +64,4 @@ class ProgressLines(AbstractContextManager["ProgressLines", None]):
     def print(self, text: str, style: str = "") -> None:
         """Prints a line."""
         self._heartbeat.reset()
-        self._console.print(f"{time.monotonic() - self._started:6.1f}s {text}", style=style or None, markup=False)
+        self._console.print(styled(f"{time.monotonic() - self._started:6.1f}s {text}", style))

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 
-import typer
 from rich.console import Console
 from rich.live import Live
 from rich.text import Text
 
-from sealcluster.cli.output.colors import colorize
+from sealcluster.cli.output.colors import colorize, make_console
+from sealcluster.cli.output.terminal import echo
 
 Screen = Callable[[Sequence[str]], None]
 """Shows the newest lines of the text."""
@@ -18,7 +18,7 @@ Screen = Callable[[Sequence[str]], None]
 
 def make_screen() -> AbstractContextManager[Screen]:
     """Returns the screen that suits standard output."""
-    console = Console(highlight=False)
+    console = make_console()
     return terminal_screen(console) if console.is_terminal and not console.is_dumb_terminal else nullcontext(PlainScreen().draw)
 
 
@@ -33,9 +33,9 @@ class PlainScreen:
         if list(lines) == self._last:
             return
         if self._last is not None:
-            typer.echo("")
+            echo("")
         self._last = list(lines)
-        typer.echo("\n".join(lines))
+        echo("\n".join(lines))
 
 
 @contextmanager

@@ -17,7 +17,6 @@ from __future__ import annotations
 
 import json
 import logging
-import re
 import shutil
 from collections.abc import Mapping
 from dataclasses import asdict
@@ -33,14 +32,13 @@ from sealcluster.cli.state import private_files
 from sealcluster.cli.state.management import LocalManagement
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError, invalid_spec
+from sealcluster.core.safety.redact import CONTROL, escaped_in_quotes
 from sealcluster.readers import go_yaml, user_yaml
 
 log = logging.getLogger("sealcluster.cli")
 
 _BEFORE_RUN = "before-run.json"
 _MADE_BY_RUN = "made-by-run"
-_UNICODE_LINE_BREAK = re.compile("[\x85\u2028\u2029]")
-"""Only an escape in double quotes keeps these as they are."""
 _HEADER = "# The SealCluster that was applied last. Edit a copy and `sealcluster apply -f` it; edits here are overwritten.\n"
 
 
@@ -241,7 +239,7 @@ def _represent_text(dumper: yaml.SafeDumper, text: str) -> yaml.Node:
 
 def _style(text: str) -> str | None:
     """Returns the quotes or the block that a text needs; None leaves the choice to PyYAML."""
-    if _UNICODE_LINE_BREAK.search(text):
+    if CONTROL.search(text):  # only double quotes have escapes
         return '"'
     if "\n" in text:
         return "|"
@@ -262,4 +260,4 @@ _Dumper.add_representer(float, _represent_float)
 
 def to_yaml(document: Mapping[str, Any]) -> str:
     """Returns YAML with the keys in the order of the document."""
-    return yaml.dump(dict(document), Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=120)
+    return escaped_in_quotes(yaml.dump(dict(document), Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=120))

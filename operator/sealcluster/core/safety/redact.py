@@ -10,15 +10,28 @@ import base64
 import re
 from collections.abc import Iterable, Iterator
 
-_CONTROL = {code: f"\\x{code:02x}" for code in (*range(32), *range(127, 160)) if chr(code) not in "\n\t"}
-_DIRECTION = {code: f"\\u{code:04x}" for code in (0x2028, 0x2029, *range(0x202A, 0x202F), *range(0x2066, 0x206A))}
-"""Characters that change the direction of writing, and separators that some programs treat as line ends. Both can disguise a line."""
-_TABLE = _CONTROL | _DIRECTION
+CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ud800-\udfff]")
+"""Control characters except line breaks and tabs. Those that change the direction of writing count, and so do separators that some tools
+treat as line ends: both can disguise a line. A surrogate stands for a byte that is not UTF-8, and would be written as that byte."""
+
+
+def escaped(text: str) -> str:
+    """Return the text with a visible escape in place of each control character."""
+    return CONTROL.sub(lambda found: _escape(ord(found[0])), text.replace("\r\n", "\n"))
+
+
+def _escape(code: int) -> str:
+    return f"\\x{code:02x}" if code <= 0xFF else f"\\u{code:04x}"
+
+
+def escaped_in_quotes(document: str) -> str:
+    """Return JSON or YAML with the same content and no raw control character. In YAML, those must stand in double quotes."""
+    return CONTROL.sub(lambda found: f"\\u{ord(found[0]):04x}", document)
 
 
 def decode_printable(content: bytes) -> str:
     """Decode any bytes to text. Escapes control characters except line breaks and tabs."""
-    return content.decode(errors="backslashreplace").replace("\r\n", "\n").translate(_TABLE)
+    return escaped(content.decode(errors="backslashreplace"))
 
 
 def whole_words(text: str, limit: int) -> str:
