@@ -32,7 +32,7 @@ crds:
 rbac:
   # Create roles and bindings. Without them the operator cannot work until you grant its permissions in another way.
   create: true
-  # Add permissions for SealClusters to the Kubernetes roles view, edit and admin.
+  # Let the Kubernetes roles view, edit and admin read SealClusters, and create the ClusterRole `sealcluster-edit`, which you can bind to those who may write them.
   aggregate: true
 
 serviceAccount:

@@ -16,14 +16,13 @@ rules:
   resourceNames: [{{ $name }}]
   verbs: [get]
 ---
+{{- /* Not aggregated: whoever writes a SealCluster directs the operator, so an administrator binds this role on purpose. */}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: {{ $name }}-edit
   labels:
     {{- include "sealcluster.labels" . | nindent 4 }}
-    rbac.authorization.k8s.io/aggregate-to-edit: "true"
-    rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
 - apiGroups: [sealcluster.io]
   resources: [sealclusters]

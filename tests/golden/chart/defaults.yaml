@@ -69,8 +69,6 @@ metadata:
     app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: sealcluster-0.6.0
-    rbac.authorization.k8s.io/aggregate-to-edit: "true"
-    rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
 - apiGroups: [sealcluster.io]
   resources: [sealclusters]

@@ -281,6 +281,13 @@ def test_peoples_rights_are_about_sealclusters_and_the_operators_lease_only() ->
         assert rights(only(manifests, "ClusterRole", name)) == [("sealcluster.io", "sealclusters", verbs)]
 
 
+@pytest.mark.parametrize("case", cases())
+def test_the_usual_roles_of_a_namespace_can_only_read_sealclusters(case: str) -> None:
+    """Whoever writes one directs an operator that can read Secrets, and reach machines that they cannot."""
+    aggregated = [m for m in render(*values_of(case)) if any("/aggregate-to-" in label for label in m["metadata"].get("labels", {}))]
+    assert {verb for role in aggregated for rule in role["rules"] for verb in rule["verbs"]} <= {"get", "list", "watch"}
+
+
 # --- the pod -----------------------------------------------------------------------------------------------------
 @pytest.mark.parametrize("case", cases())
 def test_the_pod_keeps_the_restricted_standard_and_its_root_read_only(case: str) -> None:
