@@ -62,7 +62,7 @@ API_SERVER_CONTAINER = "kube-apiserver"
 CONTROLLERS = ("kube-controller-manager", "kube-scheduler")
 CONTROLLER_CERTIFICATES = frozenset({"controller-manager.conf", "scheduler.conf"})
 API_SERVER_LIFE = 365 * 86400.0
-"""Seconds for which an API server can work.
+"""Seconds for which an API server of any version can work. From v1.33 on, it is three years.
 
 At its start it makes a certificate for its connections to itself, in memory, and never renews it.
 """
