@@ -2,11 +2,13 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from ipaddress import ip_network
 
 from sealcluster.api import ApplicationMode, ClusterImage
 from sealcluster.api.built_in import ADD_ONS, RECIPES, add_on_name, add_on_sources, revisions_in
 from sealcluster.api.conditions import Reason
 from sealcluster.api.demands import demands_of
+from sealcluster.api.network import ProxyMode
 from sealcluster.api.validation.add_ons import value_errors
 from sealcluster.core.add_ons.add_on import SUPPORTED_KUBERNETES
 from sealcluster.core.errors import TerminalError, invalid_spec
@@ -22,7 +24,7 @@ from sealcluster.render.gotemplate.values import ValueProblem
 from sealcluster.rules.add_ons.inputs import effective_values, given_values, image_defaults, wanted_add_on
 from sealcluster.rules.add_ons.single_network import check_single_network
 from sealcluster.rules.kubeadm.kubeadm_conflicts import kubeadm_conflicts
-from sealcluster.rules.kubeadm.kubeadm_inputs import cluster_inputs, has_addon
+from sealcluster.rules.kubeadm.kubeadm_inputs import cluster_inputs, has_addon, proxy_mode
 from sealcluster.rules.kubeadm.spec_doubts import ignored_values
 
 
@@ -155,6 +157,12 @@ def _check_cluster_settings(view: ClusterView, entry: ClusterImage, image: Image
         raise invalid_spec(conflict.message, conflict.remedy)
 
 
+def _runs_ipvs(view: ClusterView) -> bool:
+    """Return True if a host has the address of the Service `kubernetes` as its own, which only kube-proxy's IPVS mode does."""
+    first_service = str(ip_network(view.spec.network.service_subnets[0])[1])
+    return any(view.joined(host) and host.facts is not None and first_service in host.facts.addresses for host in view.desired_hosts)
+
+
 @dataclass(frozen=True)
 class _ClusterSettings:
     """Answers what add-ons ask about a cluster."""
@@ -166,8 +174,13 @@ class _ClusterSettings:
         return has_addon(self.view, "kube-proxy")
 
     def proxy_mode(self) -> str:
-        """Return the mode of kube-proxy. That in `spec.kubeadm` wins."""
-        return str(self.view.spec.kubeadm.kube_proxy.get("mode", cluster_inputs(self.view).proxy_mode))
+        """Return the mode of kube-proxy. That in `spec.kubeadm` wins.
+
+        With `Auto`, a cluster keeps IPVS over an upgrade to a version in which a new one would not get it.
+        """
+        view = self.view
+        has_kept_ipvs = proxy_mode(view) == ProxyMode.AUTO and _runs_ipvs(view)
+        return str(view.spec.kubeadm.kube_proxy.get("mode", ProxyMode.IPVS if has_kept_ipvs else cluster_inputs(view).proxy_mode))
 
     def has_strict_arp(self) -> bool:
         """Return True if `spec.kubeadm` turns `strictARP` on."""

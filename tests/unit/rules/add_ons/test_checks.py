@@ -50,6 +50,8 @@ def kubeadm(**documents):
 CILIUM = {"ref": "cilium:v1.20.5", "values": {"replaceKubeProxy": False}}
 METALLB = {"ref": "metallb:v0.16.2", "values": {"addresses": ["10.0.0.240/28"]}}
 METRICS = {"ref": "metrics-server:v0.8.1", "values": {"verifyKubelets": True}}
+V135 = {"images": (kubernetes("v1.35.0"), SHOP), "spec": {"network": {"serviceSubnet": "10.96.0.0/22"}}}
+BINDS_SERVICES = {"w1": {"addresses": frozenset({"10.0.1.1", "10.96.0.1"})}}
 NO_PROXY = "spec.kubeadm leaves kube-proxy out, so no Service would answer"
 ALL_ANSWER = "with kube-proxy in IPVS mode, every host would answer for the addresses of metallb"
 SELF_SIGNED = "the kubelets of this cluster sign their own certificates, so metrics-server cannot verify them"
@@ -69,6 +71,10 @@ SELF_SIGNED = "the kubelets of this cluster sign their own certificates, so metr
         ),
         "MetalLB with IPVS": (METALLB, kubeadm(kubeProxy={"mode": "ipvs"}), ALL_ANSWER),
         "MetalLB with strict ARP": (METALLB, kubeadm(kubeProxy={"mode": "ipvs", "ipvs": {"strictARP": True}}), None),
+        "MetalLB where new clusters get no IPVS": (METALLB, V135, None),
+        "kube-proxy has kept IPVS over the upgrade": (METALLB, combined(V135, BINDS_SERVICES), ALL_ANSWER),
+        "the spec has ended IPVS since": (METALLB, combined(V135, BINDS_SERVICES, {"spec": {"network": {"proxyMode": "iptables"}}}), None),
+        "kube-proxy has gone since": (METALLB, combined(V135, BINDS_SERVICES, kubeadm(cluster={"proxy": {"disabled": True}})), None),
         "metrics in a new cluster": (METRICS, NEW_CLUSTER, None),
         "in a hardened one": (METRICS, {"state": {"hardened": True}}, None),
         "in an older one": (METRICS, {}, SELF_SIGNED),
