@@ -1786,14 +1786,16 @@ spec:
                         - name
                         type: object
                       recipients:
-                        description: 'The age public keys (age1…) for which backups are encrypted. Each of their private keys
-                          opens a backup. Keep these outside of the cluster: SealCluster never needs them.'
+                        description: 'The classic age public keys (age1…, not age1pq1…) for which backups are encrypted. Each
+                          of their private keys opens a backup. Keep these outside of the cluster: SealCluster never needs
+                          them.'
                         items:
-                          maxLength: 62
+                          maxLength: 2048
                           type: string
                           x-kubernetes-validations:
                           - rule: self.matches("^age1[02-9ac-hj-np-z]{58}$")
-                            message: must be an age public key (age1…), as age-keygen prints it
+                            message: 'must be a classic age public key (age1…), not a post-quantum one (age1pq1…): make one
+                              with age-keygen -pq=false'
                         maxItems: 16
                         minItems: 1
                         type: array

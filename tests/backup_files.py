@@ -9,11 +9,12 @@ from typing import Any
 import pyrage
 
 from sealcluster.backup import archive
+from sealcluster.backup.user_keys import UserKey
 from sealcluster.core.etcd import backup_content
 from sealcluster.core.facts import Snapshot
 from sealcluster.core.ports import PKI, Database, Records
 from sealcluster.core.state import StateRecord
-from sealcluster.pki.backup_signature import sign
+from sealcluster.pki.backup_signature import public_key, sign
 
 SNAPSHOT = Snapshot(1, 1_800_000_000.0, 48213, 1 << 20, "v1.34.4")
 PAIR = ("certificate", "key")
@@ -45,12 +46,12 @@ async def encrypted(members: Mapping[str, bytes], content: Database, key: pyrage
 def write_backup(
     path: Path, found: Records, content: bytes = b"etcd" * 100_000, key: pyrage.x25519.Identity = KEY, *, signed: bool = True
 ) -> Path:
-    """A whole backup, and beside it `<path>.key` with its private key."""
+    """A whole backup, and beside it `<path>.key` with its private key and its signer."""
 
     async def work() -> bytes:
         members = backup_content.members(found, SNAPSHOT, backup_content.contents(content), sign if signed else None)
         return await encrypted(members, database(content), key)
 
     path.write_bytes(asyncio.run(work()))
-    path.with_suffix(".key").write_text(f"# created by age-keygen\n{key}\n")
+    path.with_suffix(".key").write_text(UserKey(str(key.to_public()), str(key)).identity_file(public_key(found.pki)))
     return path

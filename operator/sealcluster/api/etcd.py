@@ -32,9 +32,13 @@ BucketName = Annotated[
 
 AgeRecipient = Annotated[
     str,
-    matching(r"^age1[02-9ac-hj-np-z]{58}$", "must be an age public key (age1…), as age-keygen prints it", max_length=62),
+    matching(
+        r"^age1[02-9ac-hj-np-z]{58}$",
+        "must be a classic age public key (age1…), not a post-quantum one (age1pq1…): make one with age-keygen -pq=false",
+        max_length=2048,  # a post-quantum key must get the sentence above, and the length is checked first
+    ),
 ]
-"""Public key of age, as `age-keygen` prints it."""
+"""Classic public key of age, as `age-keygen -pq=false` prints it."""
 
 
 class Snapshots(ApiModel):
@@ -87,8 +91,8 @@ class Backup(ApiModel):
     """Key of a Secret with CA certificates (PEM) to trust for the endpoint, in addition to the system's."""
 
     recipients: Annotated[tuple[AgeRecipient, ...], Field(min_length=1, max_length=16)]
-    """The age public keys (age1…) for which backups are encrypted. Each of their private keys opens a backup. Keep these outside of the
-    cluster: SealCluster never needs them."""
+    """The classic age public keys (age1…, not age1pq1…) for which backups are encrypted. Each of their private keys opens a backup. Keep
+    these outside of the cluster: SealCluster never needs them."""
 
     keep: Annotated[int, Strict(), Field(ge=1, le=1000)] = 30
     """Number of backups to keep. Older ones are deleted after a new one was stored."""

@@ -12,8 +12,8 @@ import os
 import re
 import tarfile
 import threading
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Coroutine, Generator, Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from typing import IO, Any, TypeVar
 
@@ -24,14 +24,19 @@ from sealcluster.core.errors import TerminalError, TransientError, invalid_spec
 from sealcluster.core.etcd import backup_content
 from sealcluster.core.etcd.backup_content import BadBackup
 from sealcluster.core.ports import Contents, Database, Manifest, Opened
-from sealcluster.readers import user_text
 
 T = TypeVar("T")
 BLOCK = 1 << 20
 SMALL = 64 << 20
-"""Maximum size of a member that is read into memory, in bytes."""
-LONGEST_HEADER = 4096
-"""Bytes within which age's header of a copy must end. Ours has a few hundred."""
+"""Maximum size of all members that are read into memory, in bytes."""
+OVERHEAD = 128 << 10
+"""Bytes of the tar file that may stand before a member's content. The first member, which lists the others, must fit into them too."""
+MOST_RECIPIENTS = 256
+LONGEST_HEADER = 128 * MOST_RECIPIENTS
+"""Bytes within which age's header must end. Each recipient takes about 100."""
+LONGEST_HEADER_OF_COPY = 4096
+"""The same for a copy, which has one recipient."""
+_FOREIGN = "it is not a backup of a cluster"
 _END_OF_HEADER = re.compile(rb"\n--- [+/0-9A-Za-z]{43}\n")
 
 
@@ -188,38 +193,30 @@ def _padding(size: int) -> bytes:
 
 
 # --- reading ---------------------------------------------------------------------------------------------------------
-def read_identities(path: Path) -> list[pyrage.x25519.Identity]:
-    """The private keys in an identity file, as `age-keygen` writes it. Raises TerminalError if there is none."""
-    doing = f"reading the identity file {path}"
-    try:
-        lines = user_text.read(path).splitlines()
-        keys = [line.strip() for line in lines if line.strip() and not line.startswith("#")]
-        found = [pyrage.x25519.Identity.from_str(key) for key in keys]
-    except (OSError, ValueError) as error:
-        raise invalid_spec(f"{doing}: {getattr(error, 'strerror', None) or error}") from None
-    except pyrage.IdentityError:  # its message may quote the key
-        raise invalid_spec(f"{doing}: it holds a line that is not an age private key (AGE-SECRET-KEY-1…)") from None
-    if not found:
-        raise invalid_spec(f"{doing}: it holds no age private key (AGE-SECRET-KEY-1…)")
-    return found
-
-
 def open_backup(path: Path, identities: Sequence[pyrage.x25519.Identity], database: Path | None = None) -> Opened:
     """Decrypt a backup and verify it to its end. `database`: where to write the snapshot of etcd.
 
     Raises TerminalError for a backup that is damaged, truncated, or encrypted for other keys.
     """
+    blocks = _blocks_of(path)
+    source = _Source(_with_short_header(blocks, LONGEST_HEADER))
     try:
-        with _decrypted(lambda: path.open("rb"), identities, lambda error: _explained(path, error), str(path)) as plain:
+        with closing(blocks), _decrypted(source, identities, lambda error: _explained(path, source.error or error), str(path)) as plain:
             return read_tar(plain, database)
     except (tarfile.TarError, ValueError) as error:
         raise _refused(path, str(error)) from error
 
 
+def _blocks_of(path: Path) -> Generator[bytes, None, None]:
+    with path.open("rb") as file:
+        while block := file.read(BLOCK):
+            yield block
+
+
 async def open_stream(blocks: AsyncIterator[bytes], identities: Sequence[pyrage.x25519.Identity], database: Path | None) -> Opened:
     """Do the same as `open_backup` while the backup arrives. Raises BadBackup for its faults, and passes on the errors of `blocks`."""
     loop = _Loop()
-    source = _Source(_with_short_header(iter(lambda: loop.wait(_next(blocks)), b"")))
+    source = _Source(_with_short_header(iter(lambda: loop.wait(_next(blocks)), b""), LONGEST_HEADER_OF_COPY))
 
     def explain(error: Exception) -> Exception:
         is_foreign = "No matching keys" in str(error)
@@ -227,7 +224,7 @@ async def open_stream(blocks: AsyncIterator[bytes], identities: Sequence[pyrage.
 
     def read() -> Opened:
         try:
-            with _decrypted(lambda: nullcontext(source), identities, explain, "a copy") as plain:
+            with _decrypted(source, identities, explain, "a copy") as plain:
                 return read_tar(plain, database)
         except (tarfile.TarError, ValueError) as error:
             raise BadBackup(str(error)) from error
@@ -242,12 +239,17 @@ async def open_stream(blocks: AsyncIterator[bytes], identities: Sequence[pyrage.
         await asyncio.gather(work, return_exceptions=True)
 
 
-def _with_short_header(blocks: Iterator[bytes]) -> Iterator[bytes]:
+def has_header(start: bytes, limit: int = LONGEST_HEADER) -> bool:
+    """Return True if age's header ends within the first `limit` of these bytes."""
+    return _END_OF_HEADER.search(start, 0, limit) is not None
+
+
+def _with_short_header(blocks: Iterator[bytes], limit: int) -> Iterator[bytes]:
     """Pass the blocks on. Raises BadBackup for a long header, which age would keep in memory and parse again after each line."""
     start = b""
-    while len(start) < LONGEST_HEADER and (block := next(blocks, b"")):
+    while len(start) < limit and (block := next(blocks, b"")):
         start += block
-    if not _END_OF_HEADER.search(start, 0, LONGEST_HEADER):
+    if not has_header(start, limit):
         raise BadBackup("it is damaged or truncated")
     yield start
     yield from blocks
@@ -259,7 +261,7 @@ def _refused(path: Path, why: str, remedy: str = "use another backup") -> Termin
 
 @contextmanager
 def _decrypted(
-    opened: Callable[[], AbstractContextManager[Any]],
+    source: _Source,
     identities: Sequence[pyrage.x25519.Identity],
     explain: Callable[[Exception], Exception],
     name: str,
@@ -270,8 +272,8 @@ def _decrypted(
 
     def decrypt() -> None:
         try:
-            with os.fdopen(writer, "wb") as target, opened() as source:
-                pyrage.decrypt_io(source, target, identities)
+            with os.fdopen(writer, "wb") as target:
+                pyrage.decrypt_io(source, target, identities)  # type: ignore[arg-type]  # it calls only `read`
         except BrokenPipeError:
             pass  # nobody reads on: the reader has an error of its own
         except Exception as error:  # noqa: BLE001 - the reader raises it; age passes on whatever its source raises
@@ -293,7 +295,7 @@ def _decrypted(
 def _explained(path: Path, error: Exception) -> TerminalError:
     if "No matching keys" in str(error):
         return _refused(path, "it is encrypted for other keys", "pass the identity file of one of its recipients")
-    if isinstance(error, pyrage.DecryptError):
+    if isinstance(error, pyrage.DecryptError | BadBackup):
         return _refused(path, "it is not encrypted with age, or its beginning is damaged")
     if error.strerror if isinstance(error, OSError) else None:
         return _refused(path, str(error), "check the file")
@@ -301,31 +303,63 @@ def _explained(path: Path, error: Exception) -> TerminalError:
 
 
 def read_tar(plain: IO[bytes], database: Path | None) -> Opened:
-    """Read a decrypted backup. Raises ValueError if a member is missing or differs from what the first one says."""
+    """Read a decrypted backup. Raises ValueError if a member is missing or differs from what the first one says.
+
+    Everybody who knows a recipient can make the input, and its signature is only known at the end. So no size in it is trusted.
+    """
     manifest: Manifest | None = None
     files: dict[str, bytes] = {}
-    seen = set()
-    with tarfile.open(fileobj=plain, mode="r|") as tar:
+    missing: dict[str, Contents] = {}
+    limited = _Limited(plain)
+    with tarfile.open(fileobj=limited, mode="r|") as tar:  # type: ignore[call-overload]  # it calls only `read`
         for info in tar:
             data = tar.extractfile(info)
-            if data is None or (info.name != backup_content.SNAPSHOT and info.size > SMALL):
-                raise ValueError("it is not a backup of a cluster")
+            if data is None or info.issparse():
+                raise ValueError(_FOREIGN)
             if manifest is None:
-                if info.name != backup_content.MANIFEST:
-                    raise ValueError("it is not a backup of a cluster")
-                manifest = backup_content.read_manifest(data.read())
+                manifest = _manifest_in(info, data)
+                missing = dict(manifest.files)
                 continue
+            announced = missing.pop(info.name, None)
+            if announced is None or announced.size != info.size:
+                raise ValueError(f"its member {info.name} is damaged")
+            limited.left = info.size + OVERHEAD
             if info.name == backup_content.SNAPSHOT:
                 found = _copy(data, database)
             else:
                 files[info.name] = data.read()
                 found = backup_content.contents(files[info.name])
-            if found != manifest.files.get(info.name):
+            if found != announced:
                 raise ValueError(f"its member {info.name} is damaged")
-            seen.add(info.name)
-    if manifest is None or seen != manifest.files.keys():
+    if manifest is None or missing:
         raise ValueError("it is incomplete")
     return Opened(manifest, backup_content.read_records(manifest, files), backup_content.read_signature(files))
+
+
+class _Limited:
+    """A file that raises ValueError after `left` bytes. `tarfile` would read a header of any length into memory."""
+
+    def __init__(self, file: IO[bytes]) -> None:
+        self._file = file
+        self.left = OVERHEAD
+
+    def read(self, size: int, /) -> bytes:
+        """Return the next bytes, at most `size`."""
+        if self.left <= 0:
+            raise ValueError(_FOREIGN)
+        data = self._file.read(size)
+        self.left -= len(data)
+        return data
+
+
+def _manifest_in(info: tarfile.TarInfo, data: IO[bytes]) -> Manifest:
+    """Parse the first member. Raises ValueError if it is no manifest, or announces more than fits into memory."""
+    if info.name != backup_content.MANIFEST or info.size > OVERHEAD:
+        raise ValueError(_FOREIGN)
+    manifest = backup_content.read_manifest(data.read())
+    if sum(abs(member.size) for name, member in manifest.files.items() if name != backup_content.SNAPSHOT) > SMALL:
+        raise ValueError(_FOREIGN)
+    return manifest
 
 
 def _copy(data: IO[bytes], target: Path | None) -> Contents:

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from sealcluster.api.conditions import Reason
+from sealcluster.backup.archive import MOST_RECIPIENTS
 from sealcluster.backup.user_keys import UserKey, is_public_key
 from sealcluster.cli.context import Context
 from sealcluster.cli.hosts.targets import target_resolver
@@ -44,6 +45,8 @@ class Target:
         """Return the target for the command's arguments. Raises TerminalError for those with which the end of the work would fail."""
         if file in ("", "-") or "://" in file or file.endswith("/") or Path(file).is_dir():
             raise invalid_spec(f"reading FILE: {file!r} is not the name of a file", "pass a name such as backup.age")
+        if len(recipients) > MOST_RECIPIENTS:
+            raise invalid_spec(f"reading --recipient: `recover` opens no backup for more than {MOST_RECIPIENTS} keys", "pass fewer")
         if recipients:
             target = cls(Path(file), [_recipient(text) for text in recipients])
         else:
@@ -75,6 +78,9 @@ class Written:
 
 
 def _recipient(text: str) -> str:
+    if text.strip().startswith("age1pq1"):
+        remedy = "make a classic key, and pass the public key that this prints: age-keygen -pq=false -o KEY-FILE"
+        raise invalid_spec("reading --recipient: it is a post-quantum key, for which SealCluster cannot encrypt", remedy)
     if not is_public_key(text.strip()):  # the value is not quoted: it may be a private key
         remedy = "pass the key itself, as `age-keygen -y KEY-FILE` prints it, with one --recipient for each"
         raise invalid_spec("reading --recipient: it is not an age public key (age1…)", remedy)

@@ -46,6 +46,7 @@ def test_a_cluster_goes_on_from_its_backup_on_new_control_plane_hosts(site, faul
         state = ("--state", str(here.folder / "state"))
         assert f"s3://{BUCKET}/ha/" in here.cli("snapshots", "--take", *state).stdout
         cluster.kubectl("create", "configmap", "lost")
+        (tmp_path / "signer.txt").write_text(here.cli("snapshots", "--signing-key", *state).stdout)
         before = running(cluster)
         assert before
 
@@ -54,7 +55,8 @@ def test_a_cluster_goes_on_from_its_backup_on_new_control_plane_hosts(site, faul
         (here.folder / "state").rename(here.folder / "lost")
         for name, value in server.environment.items():
             monkeypatch.setenv(name, value)
-        here.cli("recover", f"s3://{BUCKET}/ha", "--identity", str(tmp_path / "key.txt"), "--rebuild", "--yes", *state)
+        keys = ("--identity", str(tmp_path / "key.txt"), "--signed-by", str(tmp_path / "signer.txt"))
+        here.cli("recover", f"s3://{BUCKET}/ha", *keys, "--rebuild", "--yes", *state)
         for host, name in zip(document["spec"]["hosts"], spare, strict=False):  # the worker comes last
             host |= {"address": machines[name].address, "port": machines[name].port}
         here.apply(document, secret, timeout=1200)
@@ -102,7 +104,7 @@ def test_rebuild_and_restore_work_behind_an_image_service_and_without_etcdutl(si
 
     fault.power_off(here.lab, machines["m1"])
     (here.folder / "state").rename(here.folder / "lost")
-    here.cli("recover", str(backup), "--identity", str(backup.with_suffix(".key")), "--rebuild", "--yes", *state)
+    here.cli("recover", str(backup), "--identity", str(backup.with_suffix(".key")), "--unverified", "--rebuild", "--yes", *state)
     here.apply(here.document(["m2"], images=images), timeout=1200)
     cluster = Cluster(here.kubeconfig())
     assert "registry.k8s.io/etcd" not in machines["m2"].exec("ctr -n k8s.io images ls -q").stdout.decode()

@@ -316,7 +316,7 @@ def test_a_backup_that_is_newer_than_a_reverted_vm_is_offered_and_outlasts_anoth
         await asyncio.sleep(15 * MINUTE)
         (newest,) = in_store(sim)
         revert()
-        message = await stalled(sim, f"/{newest.name} --identity FILE --rebuild")
+        message = await stalled(sim, f"/{newest.name} --identity FILE --signed-by FILE --rebuild")
         annotate(sim, way(message, "keep the running data"))
         await sim.settled()
         await asyncio.sleep(25 * MINUTE)

@@ -3,15 +3,18 @@
 import asyncio
 import io
 import json
+import os
 import tarfile
 import tracemalloc
 from dataclasses import replace
+from pathlib import Path
 
 import pyrage
 import pytest
 
 from backup_files import KEY, SNAPSHOT, database, encrypted, records, write_backup
-from sealcluster.backup.archive import open_backup, parse_recipients, read_identities
+from sealcluster.backup.archive import MOST_RECIPIENTS, open_backup, parse_recipients, read_tar
+from sealcluster.backup.user_keys import read_key_file
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.etcd import backup_content
 from sealcluster.core.ports import Database
@@ -29,7 +32,7 @@ def refusal(path, *keys):
 def test_everything_comes_back(tmp_path):
     found = records(encryption="kind: EncryptionConfiguration")
     path = write_backup(tmp_path / "backup.age", found, CONTENT)
-    opened = open_backup(path, read_identities(tmp_path / "backup.key"), tmp_path / "etcd.db")
+    opened = open_backup(path, read_key_file(tmp_path / "backup.key").identities, tmp_path / "etcd.db")
     assert opened.records == found
     assert (opened.manifest.revision, opened.manifest.version, opened.manifest.cluster_id) == (48213, "v1.34.4", "cluster-1")
     assert (tmp_path / "etcd.db").read_bytes() == CONTENT
@@ -58,6 +61,65 @@ def test_a_damaged_backup_is_refused_at_any_place(tmp_path):
     for at in range(5, len(whole), len(whole) // 20):
         path.write_bytes(whole[:at] + bytes([whole[at] ^ 1]) + whole[at + 1 :])
         refusal(path)
+
+
+@pytest.mark.parametrize("start", [b"", b"age-encryption.org/v1\n", b"age-encryption.org/v1\n" + b"-> x y\n\n" * 5000], ids=len)
+def test_a_file_that_is_blank_from_its_header_on_is_refused_without_being_read(tmp_path, start):
+    def bytes_read():
+        return int(Path("/proc/self/io").read_text().split()[1])
+
+    path = tmp_path / "backup.age"
+    path.write_bytes(start)
+    os.truncate(path, 600 << 20)
+    before = bytes_read()
+    assert refusal(path) == "it is not encrypted with age, or its beginning is damaged"
+    assert bytes_read() - before < 8 << 20
+
+
+def test_a_backup_for_the_most_recipients_opens(tmp_path):
+    path = write_backup(tmp_path / "backup.age", records())
+    path.write_bytes(pyrage.encrypt(pyrage.decrypt(path.read_bytes(), [KEY]), [KEY.to_public()] * MOST_RECIPIENTS))
+    assert open_backup(path, [KEY]).records == records()
+
+
+def member(name, content=b"", kind=tarfile.REGTYPE, size=None):
+    info = tarfile.TarInfo(name)
+    info.type, info.size = kind, len(content) if size is None else size
+    return info.tobuf(tarfile.GNU_FORMAT) + content + bytes(-len(content) % 512)
+
+
+MEMBERS = backup_content.members(records(), SNAPSHOT, backup_content.contents(b""))
+FIRST = member("backup.json", MEMBERS["backup.json"])
+HUGE = 60 << 20
+
+
+def announcing(**sizes):
+    manifest = json.loads(MEMBERS["backup.json"])
+    manifest["files"] |= {name: {"size": size, "sha256": ""} for name, size in sizes.items()}
+    return member("backup.json", json.dumps(manifest).encode())
+
+
+@pytest.mark.parametrize(
+    "start",
+    [
+        pytest.param(member("name", kind=tarfile.GNUTYPE_LONGNAME, size=HUGE), id="a long name"),
+        pytest.param(FIRST + member("more", kind=tarfile.XHDTYPE, size=HUGE), id="a long extended header"),
+        pytest.param(member("name", b"x", tarfile.GNUTYPE_LONGNAME) * 2000, id="a chain of names"),
+        pytest.param(member("backup.json", size=HUGE), id="a long manifest"),
+        pytest.param(FIRST + member("state.json", size=HUGE), id="longer than announced"),
+        pytest.param(FIRST + member("etcd.db", size=HUGE), id="a snapshot that is longer than announced"),
+        pytest.param(FIRST + member("other", size=HUGE), id="not announced"),
+        pytest.param(FIRST + member("etcd.db") * 5000, id="one member again and again"),
+        pytest.param(FIRST + member("etcd.db", kind=tarfile.GNUTYPE_SPARSE), id="a sparse member"),
+        pytest.param(announcing(a=HUGE, b=HUGE) + member("a", size=HUGE), id="too much in all"),
+        pytest.param(announcing(a=HUGE, b=HUGE, c=-2 * HUGE) + member("a", size=HUGE), id="a negative size"),
+    ],
+)
+def test_an_archive_that_would_fill_the_memory_is_refused_at_its_beginning(start):
+    plain = io.BytesIO(start + bytes(4 << 20))
+    with pytest.raises(ValueError, match=r"it is not a backup of a cluster|is damaged"):
+        read_tar(plain, None)
+    assert plain.tell() < 1 << 20
 
 
 def test_a_backup_for_another_key_is_refused(tmp_path):
@@ -120,15 +182,22 @@ def test_files_without_a_private_key_and_recipients_with_a_typing_error_are_name
     for text, reason in (
         ("# nothing\n", "holds no age private key"),
         ("AGE-SECRET-KEY-1WRONG\n", "holds a line that is not an age private key"),
+        ("AGE-SECRET-KEY-PQ-1WRONG\n", "holds only a post-quantum key"),
+        (f"{KEY}\n# signed by: WRONG\n", "line 2 is no public key that signs backups"),
     ):
         path.write_text(text)
         with pytest.raises(TerminalError, match=reason) as caught:
-            read_identities(path)
+            read_key_file(path)
         assert "WRONG" not in str(caught.value)
     right = str(KEY.to_public())
     wrong = right[:-1] + ("p" if right.endswith("q") else "q")
     with pytest.raises(TerminalError, match=wrong):
         parse_recipients([wrong])
+
+
+def test_a_post_quantum_key_beside_the_right_one_does_no_harm(tmp_path):
+    (tmp_path / "key.txt").write_text(f"AGE-SECRET-KEY-PQ-1OTHER\n{KEY}\n")
+    assert list(map(str, read_key_file(tmp_path / "key.txt").identities)) == [str(KEY)]
 
 
 def test_names_of_objects_tell_the_snapshot():

@@ -2,9 +2,10 @@
 
 from pathlib import Path
 
-from sealcluster.backup.archive import open_backup, read_identities
+from sealcluster.backup.archive import open_backup
 from sealcluster.backup.copies import AllBackups
 from sealcluster.backup.signatures import read_public_keys, reason_to_distrust
+from sealcluster.backup.user_keys import read_key_file
 from sealcluster.cli.state.backup_folder import LocalBackupFolder
 from sealcluster.cli.state.records import Records
 from sealcluster.core.etcd.backup_content import contents
@@ -24,6 +25,7 @@ async def test_a_released_copy_is_listed_and_opens_with_the_keys_of_its_cluster(
 
 def test_a_released_file_opens_with_its_key_file_which_also_names_the_signer():
     file, key = (GOLDEN / "formats/1c82659a" / name for name in ("backup.age", "backup.age.key"))
-    opened = open_backup(file, read_identities(key))
+    opened = open_backup(file, read_key_file(key).identities)
     assert (opened.manifest.revision, opened.records.state.inventory.keys()) == (18000001361, {"default-m1", "default-w1"})
     assert not reason_to_distrust(opened, read_public_keys(key), "")
+    assert read_key_file(key).signers == read_public_keys(key)

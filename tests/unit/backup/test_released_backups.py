@@ -12,9 +12,10 @@ import pytest
 
 from backup_files import SNAPSHOT, database, records
 from sealab.archives import extract
-from sealcluster.backup.archive import open_backup, read_identities
+from sealcluster.backup.archive import open_backup
 from sealcluster.backup.copies import AllBackups, own_identities
 from sealcluster.backup.signatures import read_public_keys, require_signature
+from sealcluster.backup.user_keys import read_key_file
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.state import StateRecord
 from sealcluster.pki.backup_signature import public_key
@@ -26,7 +27,7 @@ STORED_AS = "1800000000-48213-v1.34.4.age"
 
 
 def test_it_opens_and_its_signature_holds(tmp_path):
-    opened = open_backup(BACKUP, read_identities(BACKUP.with_suffix(".key")), tmp_path / "etcd.db")
+    opened = open_backup(BACKUP, read_key_file(BACKUP.with_suffix(".key")).identities, tmp_path / "etcd.db")
     assert (tmp_path / "etcd.db").read_bytes() == b"a snapshot of etcd\n"
     assert (opened.manifest.revision, opened.manifest.version, opened.manifest.cluster_id) == (48213, "v1.34.4", "cluster-1")
     assert (opened.records.kubeconfig, opened.records.pki.encryption) == ("kubeconfig", "kind: EncryptionConfiguration")

@@ -9,7 +9,8 @@ from dataclasses import replace
 import pyrage
 import pytest
 
-from sealcluster.backup.archive import open_backup, read_identities
+from sealcluster.backup.archive import open_backup
+from sealcluster.backup.user_keys import read_key_file
 from sealcluster.core.state import StateRecord
 from simulator.fake_store import content_of
 
@@ -29,7 +30,7 @@ def printed_command(done):
 
 
 def snapshot_in(file, identity=None):
-    open_backup(file, [identity] if identity else read_identities(file.with_suffix(".age.key")), file.with_suffix(".db"))
+    open_backup(file, [identity] if identity else read_key_file(file.with_suffix(".age.key")).identities, file.with_suffix(".db"))
     return file.with_suffix(".db").read_bytes()
 
 
@@ -122,6 +123,8 @@ def test_a_failure_leaves_no_file_and_replaces_none(cli, file, monkeypatch):
         (["{}/other.age"], "other.age.key: it exists"),
         (["{}/link.age"], "link.age: it exists"),
         (["{}/prod.age", "--recipient", "AGE-SECRET-KEY-1PASTED"], "it is not an age public key"),
+        (["{}/prod.age", "--recipient", "age1pq1" + "q" * 1952], "age-keygen -pq=false"),
+        (["{}/prod.age", *["--recipient=age1"] * 257], "more than 256"),
     ],
 )
 def test_bad_arguments_are_refused_before_anything_is_done(cli, file, words, says):

@@ -172,6 +172,7 @@ def test_what_cannot_be_a_source_is_refused_and_nothing_is_stored(cli):
         (("backup.age",), "--identity is missing"),
         (("backup.age", "--identity", "key", *login), "need --from-host"),
         (("--from-host", "10.0.0.11", "--rebuild"), "cannot be combined with a backup"),
+        (("--from-host", "10.0.0.11", "--unverified"), "cannot be combined with a backup"),
         (("--from-host", "10.0.0.11", "-n", "clusters"), "sealcluster pivot"),
         (("--from-host", "10.0.0.11-10.0.0.12", *login), "takes one address"),
         (("--from-host", "10.0.0.12", *login), "name another control-plane host"),

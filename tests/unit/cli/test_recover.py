@@ -1,16 +1,20 @@
 """sealcluster recover: the records of a cluster come back from a backup, and nothing changes on its hosts."""
 
 import json
+import os
 import shutil
+from dataclasses import replace
 
 import pytest
 
-from backup_files import write_backup
+from backup_files import KEY, records, write_backup
 from sealcluster.cli.input.build_spec import CREDENTIALS
 from sealcluster.cli.state.records import Records, to_manifest
 from sealcluster.core.ports import Records as BackupRecords
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.resources import SECRETS
+from sealcluster.pki.backup_signature import public_key
+from sim.simulate import cluster
 from simulator.fake_store import content_of
 
 from .test_pivot import PIVOT, is_ready, objects, operate
@@ -231,11 +235,45 @@ def test_a_copy_of_the_state_directory_deletes_nothing_until_it_takes_the_cluste
 def test_with_the_public_key_only_signed_backups_are_recovered(cli, backup, tmp_path):
     (tmp_path / "signer").write_text(cli("snapshots", "--signing-key").out)
     unsigned = write_backup(tmp_path / "unsigned.age", records_of(cli), signed=False)
+    backup.with_suffix(".key").write_text(f"{KEY}\n")
     shutil.rmtree(cli.state)
     refused = recover(cli, unsigned, "--yes", "--signed-by", str(tmp_path / "signer"))
     assert (refused.code, "it is not signed" in refused.err, (cli.state / "default").exists()) == (2, True, False)
-    warned = recover(cli, unsigned, "--yes")
+    warned = recover(cli, unsigned, "--yes", "--unverified")
     assert (warned.code, "origin of this backup is not verified" in warned.err) == (0, True)
     shutil.rmtree(cli.state)
     verified = recover(cli, backup, "--yes", "--signed-by", str(tmp_path / "signer"))
     assert (verified.code, "not verified" in verified.err) == (0, False)
+
+
+OURS = replace(records(), cluster={**records().cluster, "spec": cluster("m1").dump()})
+STRANGERS = replace(OURS, pki=replace(OURS.pki, sa=("public", "another key")))
+TAKEN = "pass --yes"
+
+
+@pytest.mark.cheap
+@pytest.mark.parametrize(
+    ("made_by", "in_key_file", "words", "says"),
+    [
+        pytest.param(OURS, OURS, "", [TAKEN], id="the signer of the key file"),
+        pytest.param(STRANGERS, OURS, "", ["not signed with this key"], id="forged"),
+        pytest.param(None, OURS, "", ["it is not signed", "--unverified"], id="without its signature"),
+        pytest.param(None, None, "", ["early releases", "--unverified"], id="of an early release"),
+        pytest.param(OURS, None, "", ["--signed-by is missing", "--signing-key", "--unverified"], id="no signer is known"),
+        pytest.param(OURS, None, "--signed-by=OURS", [TAKEN], id="the signer of the option"),
+        pytest.param(STRANGERS, STRANGERS, "--signed-by=OURS", ["not signed with this key"], id="the option replaces the key file's"),
+        pytest.param(None, None, "--unverified", ["not verified", TAKEN], id="unsigned and accepted"),
+        pytest.param(STRANGERS, OURS, "--unverified", ["not verified", TAKEN], id="another signer is accepted"),
+        pytest.param(OURS, OURS, "--unverified --signed-by=OURS", ["cannot be combined"], id="both options"),
+    ],
+)
+def test_a_backup_is_verified_unless_the_user_says_otherwise(cli, tmp_path, made_by, in_key_file, words, says):
+    file = write_backup(tmp_path / "b.age", made_by or OURS, b"etcd", signed=made_by is not None)
+    (tmp_path / "signer").write_text(public_key(OURS.pki))
+    reader, writer = os.pipe()  # as from a password manager: it can be read only once
+    with os.fdopen(writer, "w") as key_file:
+        key_file.write(f"{KEY}\n" + (f"# signed by: {public_key(in_key_file.pki)}\n" if in_key_file else ""))
+    with os.fdopen(reader):
+        done = cli("recover", str(file), f"--identity=/dev/fd/{reader}", *words.replace("OURS", str(tmp_path / "signer")).split())
+    assert [text for text in says if text not in done.err] == [], done.err
+    assert (done.code, TAKEN in done.err, "not verified" in done.err) == (2, TAKEN in says, "not verified" in says), done.err

@@ -212,8 +212,14 @@ def test_the_operator_takes_up_the_objects_of_a_release(cli, release):
 @pytest.mark.parametrize("backup", sorted(GOLDEN.glob("*/cluster/backup.age")), ids=lambda path: path.parts[-3])
 def test_a_backup_of_a_release_brings_the_records_back(cli, backup):
     started = running_cluster(cli, backup.parents[1])
+    signer = cli.folder / "signer.txt"
+    signer.write_text(cli("snapshots", "--signing-key").out)
     shutil.rmtree(cli.state)
-    done = cli("recover", str(backup), "--identity", str(backup.with_suffix(".key")), "--yes")
+    command = ("recover", str(backup), "--identity", str(backup.with_suffix(".key")), "--yes")
+    done = cli(*command, "--signed-by", str(signer))
+    if backup.parts[-3] == "0dbad1e2":  # it signed no backups
+        assert (done.code, "pass --unverified" in done.err) == (2, True), done.err
+        done = cli(*command, "--unverified")
     assert done.code == 0, done.err
     assert "nothing to do" in cli("retry", "--password-file", str(cli.password)).err
     copies = safeguards_of(backup.parents[1])

@@ -58,10 +58,10 @@ def _tell_how_to_open(file: Path, key_file: Path | None, signer: str) -> None:
     """Print what the user must keep, and the command that opens the backup with it."""
     if key_file is None:
         print_message(f"keep it, your private key and your SSH key outside the cluster, and this line as signer.txt: {signer}")
-        identity, signed_by = "KEY-FILE", "signer.txt"
+        keys = ["--identity", "KEY-FILE", "--signed-by", "signer.txt"]
     else:
         print_message(f"wrote {key_file}, the only key that opens it: whoever has both files has the keys of the cluster")
         print_message("keep them in two places outside the cluster and this workstation, and keep your SSH key too")
-        identity = signed_by = str(key_file)
-    command = shlex.join(["sealcluster", "recover", str(file), "--identity", identity, "--signed-by", signed_by])
+        keys = ["--identity", str(key_file)]
+    command = shlex.join(["sealcluster", "recover", str(file), *keys])
     print_message(f"to get the records back (add --rebuild if all control-plane hosts are lost too): {command}")

@@ -32,7 +32,13 @@ def recover(
         ),
     ] = None,
     identity: Annotated[
-        Path | None, typer.Option("--identity", metavar="FILE", dir_okay=False, help="File with your age private key.")
+        Path | None,
+        typer.Option(
+            "--identity",
+            metavar="FILE",
+            dir_okay=False,
+            help="File with your age private key. One that `sealcluster backup` wrote also has the key that verifies the backup.",
+        ),
     ] = None,
     signed_by: Annotated[
         Path | None,
@@ -40,9 +46,12 @@ def recover(
             "--signed-by",
             metavar="FILE",
             dir_okay=False,
-            help="File with the cluster's public key (`sealcluster snapshots --signing-key`). Other backups are refused.",
+            help="File with the cluster's public key (`sealcluster snapshots --signing-key`). Default: the one in --identity.",
         ),
     ] = None,
+    unverified: Annotated[
+        bool, typer.Option("--unverified", help="Take the backup without verifying who made it. It may then be forged.")
+    ] = False,
     rebuild: Annotated[
         bool,
         typer.Option(
@@ -75,7 +84,7 @@ def recover(
     if from_host is not None:
         from sealcluster.cli.records_from_hosts import recover_from_host  # noqa: PLC0415 - it loads the recipes, which a backup does without
 
-        _refuse_beside_host(of_backup=bool(backup or identity or signed_by or rebuild), management=management)
+        _refuse_beside_host(of_backup=bool(backup or identity or signed_by or unverified or rebuild), management=management)
         options = ClusterOptions([], [from_host], name=name or ClusterOptions.name, user=user, bastion=bastion)
         recover_from_host(context, options, file, login, registries, wait, named=name, yes=yes)
         return
@@ -84,7 +93,9 @@ def recover(
         raise refusal(why="--identity is missing" if backup else "no source is named", remedy=remedy)
     if (login, registries, wait) != (LoginOptions(), RegistryOptions(), WaitOptions()) or file or user or bastion:
         raise refusal(why="options for hosts and registries need --from-host", remedy="pass them to `sealcluster retry` afterwards")
-    _from_backup(context, management, backup, identity, signed_by, named=name, rebuild=rebuild, yes=yes)
+    if unverified and signed_by is not None:
+        raise refusal(why="--unverified cannot be combined with --signed-by", remedy="pass only one of them")
+    _from_backup(context, management, backup, identity, signed_by, named=name, unverified=unverified, rebuild=rebuild, yes=yes)
 
 
 def _refuse_beside_host(*, of_backup: bool, management: ManagementOptions) -> None:
@@ -103,11 +114,13 @@ def _from_backup(
     signed_by: Path | None,
     *,
     named: str | None,
+    unverified: bool,
     rebuild: bool,
     yes: bool,
 ) -> None:
-    from sealcluster.backup.archive import open_backup, read_identities  # noqa: PLC0415 - only this command needs age
+    from sealcluster.backup.archive import open_backup  # noqa: PLC0415 - only this command needs age
     from sealcluster.backup.signatures import read_public_keys, require_signature  # noqa: PLC0415 - as above
+    from sealcluster.backup.user_keys import read_key_file  # noqa: PLC0415 - as above
     from sealcluster.cli import records_from_backup  # noqa: PLC0415 - the client is slow to load; most commands need none
 
     if rebuild and management.given:
@@ -115,21 +128,18 @@ def _from_backup(
             "building a control plane again: only the command line can do that",
             "leave out the options of the management cluster; once the cluster runs, hand it over with `sealcluster pivot`",
         )
-    identities = read_identities(identity)
-    signers = read_public_keys(signed_by) if signed_by is not None else []
+    key_file = read_key_file(identity)
+    signers = read_public_keys(signed_by) if signed_by is not None else key_file.signers
     with (
         records_from_backup.local_file(context, backup) as (path, url),
         records_from_backup.snapshot_file(context, rebuild=rebuild) as database,
     ):
         with context.spinner("decrypting and verifying the backup"):
-            found = open_backup(path, identities, database)
-        if signers:
-            require_signature(found, signers, url or backup, stored_as=url.rpartition("/")[2])
+            found = open_backup(path, key_file.identities, database)
+        if unverified:
+            print_message("warning: the origin of this backup is not verified: whoever can write to its place could have made it")
         else:
-            print_message(
-                "warning: the origin of this backup is not verified: whoever can write to its place could have made it",
-                "pass the cluster's public key with --signed-by FILE",
-            )
+            require_signature(found, signers, url or backup, stored_as=url.rpartition("/")[2])
         # Not validated: its cluster runs, and this release may refuse what an earlier one accepted.
         cluster, manifest = usable(parse(records_from_backup.manifest_of(found.records, rebuild=rebuild))), found.manifest
         if rebuild and not cluster.spec.images:

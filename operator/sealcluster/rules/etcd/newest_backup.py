@@ -25,7 +25,7 @@ def from_s3(view: ClusterView, snapshot: Snapshot | None = None) -> str:
     return (
         "reinstall the control-plane hosts and rebuild them from the newest backup (docs/disaster-recovery.md), "
         f"which discards all writes since {utc(backup.time)}: "
-        f"sealcluster recover {view.backups.url}/{backup.name} --identity FILE --rebuild"
+        f"sealcluster recover {view.backups.url}/{backup.name} --identity FILE --signed-by FILE --rebuild"
     )
 
 

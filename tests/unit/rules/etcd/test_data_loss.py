@@ -133,7 +133,7 @@ def test_when_a_person_is_needed(situation, terminal):
 @table(
     "situation, ending",
     {
-        "a newer backup": ([backup_store(), stored(backup(101))], "s3://backups/c/101 --identity FILE --rebuild"),
+        "a newer backup": ([backup_store(), stored(backup(101))], "s3://backups/c/101 --identity FILE --signed-by FILE --rebuild"),
         "the same": ([backup_store(), stored(backup(100))], "has nothing newer"),
         "no store": ([], "restore=m1/100"),
     },
