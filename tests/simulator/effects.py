@@ -313,8 +313,8 @@ class CountedBackups:
     async def save(self, target: BackupTarget, records: Records, snapshot: Snapshot, database: Database) -> None:
         await self._effects.change("store: save", lambda: self._inner.save(target, records, snapshot, database))
 
-    async def delete(self, target: BackupTarget, names: Sequence[str]) -> None:
-        await self._effects.change("store: delete", lambda: self._inner.delete(target, names))
+    async def delete(self, target: BackupTarget, names: Sequence[str]) -> frozenset[str]:
+        return await self._effects.change("store: delete", lambda: self._inner.delete(target, names))
 
     def sealed(
         self, records: Records, snapshot: Snapshot, database: Database

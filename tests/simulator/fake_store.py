@@ -35,6 +35,9 @@ class FakeStore:
         self.slow = 0.1
         self.uploads = 0
         """Uploads that were begun."""
+        self.deletions = 0
+        self.lock = float("-inf")
+        """Seconds after its upload in which the store refuses to delete a backup."""
 
     async def _call(self, doing: str) -> None:
         if self.unreachable:
@@ -65,11 +68,15 @@ class FakeStore:
         assert backup is not None
         self.objects.setdefault(target.url, {})[name] = (backup, files)
 
-    async def delete(self, target: BackupTarget, names: Sequence[str]) -> None:
-        """Delete these."""
+    async def delete(self, target: BackupTarget, names: Sequence[str]) -> frozenset[str]:
+        """Delete these, and return those that are locked."""
+        self.deletions += 1
         await self._call(f"deleting backups in {target.url}")
-        for name in names:
-            self.objects.get(target.url, {}).pop(name, None)
+        folder = self.objects.get(target.url, {})
+        locked = frozenset(name for name in names if name in folder and true_time() - folder[name][0].stored < self.lock)
+        for name in set(names) - locked:
+            folder.pop(name, None)
+        return locked
 
     @contextlib.asynccontextmanager
     async def sealed(self, records: Records, snapshot: Snapshot, database: Database) -> AsyncIterator[AsyncIterator[bytes]]:

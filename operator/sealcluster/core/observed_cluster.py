@@ -85,6 +85,8 @@ class BackupView:
     """The newest first."""
     problem: Problem | None = None
     """Why the last observation failed. `found` is then from an earlier one."""
+    locked: frozenset[str] = frozenset()
+    """Names of the backups that the store has refused to delete since the newest one arrived, because they are locked."""
 
 
 @with_clocks

@@ -409,7 +409,7 @@ class Executor:
         """Delete these backups from the S3 store, if the action is authorised to."""
         self._demand_authorisation(Loss.BACKUPS, "")
         target = await self._observer.backup_store.target(self._observer.in_force, self._state_store.state.cluster_id)
-        await self._backups.delete(target, names)
+        self._observer.backup_store.note_locked(await self._backups.delete(target, names))
         await self._observer.observe_backups()
 
     # --- the copies on workers and in the state directory ------------------------------------------------------------

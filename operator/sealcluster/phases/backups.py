@@ -101,7 +101,7 @@ class StoreBackups(Phase):
             await change_copies(context.executor, view, action)
             return
         if action.type is DELETE:
-            await context.executor.delete_backups([backup.name for backup in outdated_backups(view)])
+            await context.executor.delete_backups([backup.name for backup in reversed(outdated_backups(view))])
             return
         backup = next_backup(view)
         keys = keys_digest(view.pki)

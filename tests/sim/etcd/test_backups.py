@@ -81,6 +81,19 @@ def test_old_backups_are_deleted_by_age_but_never_the_newest():
     simulate(backed_up("m1", maxAge="25m"), scenario)
 
 
+def test_locked_backups_are_no_failure_and_go_once_their_lock_has_ended():
+    async def scenario(sim):
+        await begin(sim)
+        sim.store.lock = 25 * MINUTE
+        problems = []
+        sim.each.append(lambda report: problems.extend(report.housekeeping_problems))
+        await asyncio.sleep(65 * MINUTE)
+        assert (len(in_store(sim)), problems) == (3, [])
+        assert sim.store.deletions < sim.store.uploads, "one attempt after each backup but the first"
+
+    simulate(backed_up("m1", keep=1), scenario)
+
+
 @pytest.mark.parametrize("fault", ["full", "unreachable"])
 def test_a_store_that_fails_is_reported_within_a_minute_and_harms_nothing(fault):
     async def scenario(sim):

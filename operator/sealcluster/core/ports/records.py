@@ -203,8 +203,8 @@ class Backups(Protocol):
     async def save(self, target: BackupTarget, records: Records, snapshot: Snapshot, database: Database) -> None:
         """Sign, encrypt and store a backup. It appears in the store as a whole or not at all."""
 
-    async def delete(self, target: BackupTarget, names: Sequence[str]) -> None:
-        """Delete these backups. Those that do not exist are ignored."""
+    async def delete(self, target: BackupTarget, names: Sequence[str]) -> frozenset[str]:
+        """Delete these backups, which begin with the oldest, and return those that the store has locked. Missing ones are ignored."""
 
     def sealed(self, records: Records, snapshot: Snapshot, database: Database) -> AbstractAsyncContextManager[AsyncIterator[bytes]]:
         """Return a backup in blocks, signed and encrypted for the cluster's own key (`pki.backup_key`)."""

@@ -66,12 +66,20 @@ class BackupStore:
             virtual_host=backup.addressing_style is AddressingStyle.VIRTUAL_HOST,
         )
 
+    def note_locked(self, names: frozenset[str]) -> None:
+        """Remember that the store keeps these backups for now. Their deletion is tried again after the next backup."""
+        if self.found is not None:
+            self.found = replace(self.found, locked=self.found.locked | names)
+
     async def observe(self, desired: Desired, cluster_id: str) -> None:
         """List the backups. If that fails, the last list stays, with the reason."""
         self._observed_at = monotonic()
         try:
             target = await self.target(desired, cluster_id)
-            self.found = BackupView(target.url, await self._backups.list(target))
+            listed = await self._backups.list(target)
+            known = self.found or BackupView()
+            has_same_newest = [each.name for each in listed[:1]] == [each.name for each in known.found[:1]]
+            self.found = BackupView(target.url, listed, locked=known.locked if has_same_newest else frozenset())
         except SealError as error:
             before = self.found or BackupView()
             problem = Problem(

@@ -128,7 +128,7 @@ def _was_restored_by_hand(view: ClusterView, host: HostView, newest: Backup) -> 
 def outdated_backups(view: ClusterView) -> tuple[Backup, ...]:
     """Return the backups to delete, because they are too many or too old.
 
-    Ages count from the newest backup, which always stays. So nothing is deleted when backups have stopped.
+    Ages count from the newest backup, which always stays. So nothing is deleted when backups have stopped. Locked ones wait.
     """
     settings = view.spec.etcd.backup
     if settings is None or view.backups is None or not view.backups.found:
@@ -144,7 +144,7 @@ def outdated_backups(view: ClusterView) -> tuple[Backup, ...]:
         if position >= settings.keep or age > max_age:
             outdated.append(backup)
     spared = last_before_steps_back(view.backups.found, view.state.steps_back)
-    return tuple(backup for backup in outdated if backup not in spared)
+    return tuple(backup for backup in outdated if backup not in spared and backup.name not in view.backups.locked)
 
 
 def last_before_steps_back(backups: tuple[Backup, ...], times: tuple[float, ...]) -> list[Backup]:

@@ -45,8 +45,8 @@ def backup(revision, ago=HOUR, stored_ago=None, series=0):
     return Backup(str(revision), NOW - ago, revision, VERSION, 1, NOW - (ago if stored_ago is None else stored_ago), series)
 
 
-def stored(*newest_first):
-    return having(backups=BackupView("s3://backups/c", newest_first))
+def stored(*newest_first, locked=()):
+    return having(backups=BackupView("s3://backups/c", newest_first, locked=frozenset(locked)))
 
 
 def failed_snapshot(names):
@@ -151,6 +151,7 @@ FOR_A_DAY = backup_store(maxAge="24h")
         "before it only by its host's clock": ([AFTER_A_STEP_BACK, stored(backup(2, 0), backup(1, HOUR, stored_ago=1))], ""),
         "before it only by the store's clock": ([AFTER_A_STEP_BACK, stored(backup(2, 0), backup(1, 1, stored_ago=HOUR))], ""),
         "after it by both": ([AFTER_A_STEP_BACK, stored(backup(2, 0), backup(1, HOUR - 1))], "1"),
+        "one is locked": ([backup_store(keep=1), stored(backup(3, 0), backup(2), backup(1), locked=["2"])], "1"),
         "the store has left the spec": (THREE, ""),
         "the store was not observed": (backup_store(), ""),
         "the store is empty": ([backup_store(), stored()], ""),
