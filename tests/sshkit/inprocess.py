@@ -44,6 +44,16 @@ SUDO_USER=test exec "$@"
 NEEDS_TTY = 'if ! (: </dev/tty) 2>/dev/null; then echo "sudo: sorry, you must have a tty to run sudo" >&2; exit 1; fi'
 
 
+class Open(asyncssh.SSHServer):
+    """Lets everybody in, and leads everywhere."""
+
+    def begin_auth(self, _user):
+        return False
+
+    def connection_requested(self, *_):
+        return True
+
+
 @dataclass
 class Server:
     """`passwords` by user. Users without a password need a key from `authorized`."""

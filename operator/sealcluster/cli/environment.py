@@ -56,8 +56,7 @@ class Environment:
         from sealcluster.ssh.user_config import user_file  # noqa: PLC0415 - only commands that use hosts need it
         from sealcluster.wiring import Adapters, read_certificates  # noqa: PLC0415 - half of the start-up time; only hosts need it
 
-        ssh_config = user_file() if user_file().is_file() else None
-        return Connections(Adapters(image_settings(root, settings, read_certificates), ssh_config, root / ".connections"))
+        return Connections(Adapters(image_settings(root, settings, read_certificates), user_file(), root / ".connections"))
 
     def look_up(self, root: Path, settings: Settings, architectures: Sequence[str], work: Callable[[Lookup], Awaitable[T]]) -> T:
         """Runs the work with the sources of the built-in images, for hosts of these architectures."""

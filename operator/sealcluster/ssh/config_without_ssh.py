@@ -16,7 +16,10 @@ from asyncssh.config import SSHClientConfig
 from sealcluster.readers import user_text
 from sealcluster.ssh.user_config import Values, unreadable
 
-_SETTINGS = ("Hostname", "User", "Port", "IdentityFile", "CertificateFile", "IdentitiesOnly", "IdentityAgent", "ProxyJump", "ProxyCommand")
+_SETTINGS = (
+    *("Hostname", "User", "Port", "IdentityFile", "CertificateFile", "IdentitiesOnly", "IdentityAgent", "ProxyJump", "ProxyCommand"),
+    *("HostKeyAlias", "UserKnownHostsFile", "GlobalKnownHostsFile", "StrictHostKeyChecking"),
+)
 _WANTED = re.compile(rf"(?i)\s*(Host|Match|Include|{'|'.join(_SETTINGS)})[\s=]")
 _BEFORE_COMMENT = re.compile(r"""(?:"[^"]*"|'[^']*'|(?<!\s)#|[^#])*""")
 
@@ -24,7 +27,10 @@ _BEFORE_COMMENT = re.compile(r"""(?:"[^"]*"|'[^']*'|(?<!\s)#|[^#])*""")
 class _Config(SSHClientConfig):
     """Keeps a ProxyCommand as it is written. asyncssh splits it into words, but a shell runs it, with its pipes and variables."""
 
-    _handlers = SSHClientConfig._handlers | {"proxycommand": ("ProxyCommand", SSHClientConfig._set_string)}
+    _handlers = SSHClientConfig._handlers | {
+        "proxycommand": ("ProxyCommand", SSHClientConfig._set_string),
+        "stricthostkeychecking": ("StrictHostKeyChecking", SSHClientConfig._set_string),
+    }
 
 
 def read_values(name: str, file: Path, user: str, port: int) -> Values:

@@ -28,8 +28,7 @@ from sealcluster.ssh.errors import (
     unreachable,
 )
 from sealcluster.ssh.idle_shells import IdleShells
-from sealcluster.ssh.link import Link
-from sealcluster.ssh.pacing import Pace
+from sealcluster.ssh.link import Limits, Link
 from sealcluster.ssh.request import Request
 from sealcluster.ssh.settings import SshCounters, SshSettings
 from sealcluster.ssh.shell import Script, Shell, ShellKind
@@ -73,10 +72,10 @@ class Connection:
         clock: Clock = time.time,
         path: str = PATH,
         counters: SshCounters | None = None,
-        pace: Pace | None = None,
+        limits: Limits | None = None,
     ) -> None:
         self._counters = counters or SshCounters()
-        self.link: Link = Link(target, settings, bastion.link if bastion else None, self._counters, pace or Pace())
+        self.link: Link = Link(target, settings, bastion.link if bastion else None, self._counters, limits or Limits())
         self.name, self._bastion = self.link.name, bastion
         self.commands = 0
         """Number of commands sent so far."""

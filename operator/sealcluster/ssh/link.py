@@ -3,28 +3,46 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager, nullcontext
+from dataclasses import dataclass, field
 from typing import Any
 
 import asyncssh
 
 from sealcluster.core.errors import HostAnswers, SealError, TransientError
-from sealcluster.core.ports import Bastion, HostTarget
+from sealcluster.core.ports import Bastion, HostKeyPolicy, HostTarget
 from sealcluster.ssh.errors import closed_for_good, connection_lost, login_failure, unreachable
-from sealcluster.ssh.host_keys import Trust, line_of
+from sealcluster.ssh.host_keys import NO_FILES, Trust, line_of
 from sealcluster.ssh.login import login_options, offered_keys
+from sealcluster.ssh.login_limit import LoginLimit
 from sealcluster.ssh.login_stages import LoginWatcher, Stage
 from sealcluster.ssh.pacing import OverLimit, Pace
 from sealcluster.ssh.proxy_command import proxy_command
 from sealcluster.ssh.settings import SshCounters, SshSettings
+from sealcluster.ssh.user_known_hosts import look_up
+
+
+@dataclass(frozen=True, slots=True)
+class Limits:
+    """What a link shares with others, so that together they stay below the limits of SSH servers."""
+
+    pace: Pace = field(default_factory=Pace)
+    logins: LoginLimit = field(default_factory=LoginLimit)
+    """For the host's own server."""
+    proxy_commands: LoginLimit = field(default_factory=LoginLimit)
+    """For all ProxyCommands, because we cannot tell which of them log in to the same jump host."""
+
+
+class _CertificateRefused(Exception):
+    """The host's certificate is not trusted. Its plain key may be."""
 
 
 class Link:
     """Connects to one host, through its bastion if there is one, and checks the host key."""
 
     def __init__(
-        self, target: HostTarget | Bastion, settings: SshSettings, bastion: Link | None, counters: SshCounters, pace: Pace
+        self, target: HostTarget | Bastion, settings: SshSettings, bastion: Link | None, counters: SshCounters, limits: Limits
     ) -> None:
         self.name = target.name if isinstance(target, HostTarget) else f"bastion {target.address}"
         self.keys = target.keys
@@ -33,7 +51,10 @@ class Link:
         """The host key accepted at the last contact. A later failure, such as a refused login, does not reset it."""
         self.bastion = bastion
         self._address, self._port, self._credentials = target.address, target.port, target.credentials
-        self._settings, self._counters, self._pace = settings, counters, pace
+        self._settings, self._counters, self._limits = settings, counters, limits
+        self._user_files = NO_FILES
+        """What the user's known_hosts files said at the latest login."""
+        self._trusted: tuple[HostKeyPolicy, Trust] | None = None
         self._login: asyncio.Task[asyncssh.SSHClientConnection] | None = None
         self._login_keys = target.keys
         """The host key policy under which the latest login began."""
@@ -138,8 +159,14 @@ class Link:
         finally:
             self._start_idle_timer()
 
+    def _trust(self) -> Trust:
+        """Return the keys that the present policy trusts. Every command asks, and known_hosts may be long."""
+        if self._trusted is None or self._trusted[0] != self.keys:
+            self._trusted = self.keys, Trust.of(self.keys, self.name, self._address, self._port, self._user_files)
+        return self._trusted[1]
+
     def _still_trusted(self, live: asyncssh.SSHClientConnection) -> bool:
-        trust = Trust.of(self.keys, self.name, self._address, self._port)
+        trust = self._trust()
         key = live.get_server_host_key()
         return trust.authorities != () or (key is not None and trust.accepts(key))
 
@@ -153,20 +180,49 @@ class Link:
         return await self._connect()
 
     async def _connect(self) -> asyncssh.SSHClientConnection:
-        trust = Trust.of(self.keys, self.name, self._address, self._port)
+        """Log in. Like `ssh`, we judge a host by its plain key if its certificate is of no use. asyncssh needs a new connection for that."""
+        if (config := self._settings.user_config) is not None:
+            jump = self.bastion._address if self.bastion else ""
+            self._user_files = await asyncio.to_thread(look_up, config, self._address, self._port, self._credentials.user, jump)
+            self._trusted = None
+        trust = self._trust()
+        try:
+            return await self._attempt(trust, trust.algorithms())
+        except _CertificateRefused:
+            return await self._attempt(trust, trust.algorithms(with_certificates=False))
+
+    async def _attempt(self, trust: Trust, algorithms: list[str]) -> asyncssh.SSHClientConnection:
         # Decrypting a private key takes up to a second of CPU time.
         options = await asyncio.to_thread(login_options, self.name, self._credentials)
         config = self._settings.user_config
         command = None if self.bastion else await proxy_command(config, self._address, self._port, self._credentials.user)
         options["tunnel"] = await self.bastion._tunnel() if self.bastion else command or ()
-        await self._pace.wait(self.name)
-        with self._pace.attempt():
-            watcher = LoginWatcher(trust, self._settings, proxied=command is not None)
+        options["server_host_key_algs"] = algorithms
+        async with self._limits.logins.place(), self._place_at_jump_host() if command else nullcontext(lambda: None) as leave:
+            await self._limits.pace.wait(self.name)
+            with self._limits.pace.attempt():
+                watcher = LoginWatcher(trust, self._settings, proxied=command is not None)
+                watcher.on_host_key = leave
+                try:
+                    return await self._open(trust, watcher, options)
+                except (asyncssh.Error, OSError, ValueError) as error:
+                    self.host_key = line_of(watcher.accepted) if watcher.accepted is not None else ""
+                    if watcher.saw_certificate and isinstance(error, asyncssh.HostKeyNotVerifiable):
+                        raise _CertificateRefused from error
+                    raise self._failure(error, trust, watcher, proxied=command is not None) from error
+
+    @asynccontextmanager
+    async def _place_at_jump_host(self) -> AsyncIterator[Callable[[], None]]:
+        """Count the login of a ProxyCommand at its jump host. It has ended when the host behind it shows its key.
+
+        A host that is down shows none, and must not keep the others waiting for minutes.
+        """
+        async with self._limits.proxy_commands.place() as leave:
+            timer = asyncio.get_running_loop().call_later(self._settings.host_key_timeout, leave)
             try:
-                return await self._open(trust, watcher, options)
-            except (asyncssh.Error, OSError, ValueError) as error:
-                self.host_key = line_of(watcher.accepted) if watcher.accepted is not None else ""
-                raise self._failure(error, trust, watcher, proxied=command is not None) from error
+                yield leave
+            finally:
+                timer.cancel()
 
     async def _open(self, trust: Trust, watcher: LoginWatcher, options: dict[str, Any]) -> asyncssh.SSHClientConnection:
         """Connect and authenticate, and wait until the host has set up the session."""
@@ -179,7 +235,7 @@ class Link:
                 self._port,
                 client_factory=lambda: watcher,
                 known_hosts=trust.known_hosts,
-                server_host_key_algs=trust.algorithms,
+                host_key_alias=trust.alias or None,
                 encryption_algs=list(settings.ciphers),
                 compression_algs=None,
                 login_timeout=0,  # the watcher has the limits

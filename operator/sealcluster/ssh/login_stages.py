@@ -6,6 +6,7 @@ A host that is down must be found out soon. One that waits for a dead name serve
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from enum import Enum, auto
 
 import asyncssh
@@ -40,11 +41,15 @@ class LoginWatcher(KeyWatcher):
         self._stage, self._seconds, self._longest = Stage.OUR_KEYS, settings.login_timeout, settings.login_timeout
         self._shorter = {} if proxied else {Stage.CONNECTION: settings.connect_timeout, Stage.HOST_KEY: settings.host_key_timeout}
         self._banner = ""
+        self.on_host_key: Callable[[], None] = lambda: None
+        """Called once the host has shown a key or a certificate."""
 
     def begin(self, stage: Stage) -> None:
         """Start the time limit of a later stage. An open connection shows its host key again whenever it renews its keys."""
         if stage.value <= self._stage.value or self.deadline.expired():
             return
+        if stage is Stage.AUTHENTICATION:
+            self.on_host_key()
         self._stage, self._seconds = stage, min(self._shorter.get(stage, self._longest), self._longest)
         self.deadline.reschedule(asyncio.get_running_loop().time() + self._seconds)
 

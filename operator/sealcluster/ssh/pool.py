@@ -13,6 +13,8 @@ from sealcluster.core.paths import PATH
 from sealcluster.core.ports import Bastion, HostKeyPolicy, HostTarget
 from sealcluster.ssh.channel import Clock
 from sealcluster.ssh.connection import Connection
+from sealcluster.ssh.link import Limits
+from sealcluster.ssh.login_limit import LoginLimit
 from sealcluster.ssh.pacing import Pace
 from sealcluster.ssh.settings import SshCounters, SshSettings
 
@@ -39,7 +41,8 @@ class Pool:
         self._clock, self._path = clock, path
         self.counters = SshCounters()
         self._open: dict[HostTarget | Bastion, Connection] = {}
-        self._paces: dict[str, Pace] = {}
+        self._by_route: dict[str, Limits] = {}
+        self._proxy_commands = LoginLimit()
         # At its default log level asyncssh logs every command line.
         logging.getLogger("asyncssh").setLevel(logging.WARNING)
 
@@ -50,16 +53,24 @@ class Pool:
         found = self._open.get(key)
         if found is None:
             found = self._open[key] = Connection(
-                target, self._settings, bastion=bastion, clock=self._clock, path=self._path, counters=self.counters, pace=self._pace(target)
+                target,
+                self._settings,
+                bastion=bastion,
+                clock=self._clock,
+                path=self._path,
+                counters=self.counters,
+                limits=self._limits(target),
             )
         found.link.keys = target.keys
         return found
 
-    def _pace(self, target: HostTarget | Bastion) -> Pace:
+    def _limits(self, target: HostTarget | Bastion) -> Limits:
+        """Return the limits of the target's server. A jump host gets a login for each set of credentials, so it may get many."""
         route, folder = _route(target), self._settings.attempts_folder
-        if route not in self._paces:
-            self._paces[route] = Pace(folder / hashlib.sha256(route.encode()).hexdigest()[:16] if folder else None)
-        return self._paces[route]
+        if route not in self._by_route:
+            pace = Pace(folder / hashlib.sha256(route.encode()).hexdigest()[:16] if folder else None)
+            self._by_route[route] = Limits(pace, LoginLimit(), self._proxy_commands)
+        return self._by_route[route]
 
     async def close(self) -> None:
         """Close all connections for good. Only `connection` makes new ones."""

@@ -46,7 +46,7 @@ class SshSettings:
     noise_limit: int = 256 << 10
     """Maximum output of shell start-up files before our script starts."""
     user_config: Path | None = None
-    """The OpenSSH configuration whose ProxyCommand is run. Only the command line sets it."""
+    """The OpenSSH configuration whose ProxyCommand is run and whose known_hosts files count. It need not exist. Only the command line sets it."""
     attempts_folder: Path | None = None
     """Where the latest connections to each host are noted for later processes. Only the command line sets it."""
     ciphers: tuple[str, ...] = (

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import getpass
+import glob
 import hashlib
 import os
 import pwd
@@ -11,7 +12,7 @@ import shutil
 import socket
 import subprocess
 import tempfile
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -21,12 +22,17 @@ from sealcluster.core.hosts.identity import Identity
 SECONDS = 60.0
 """Limit for `ssh -G`, which runs the commands of `Match exec`."""
 SYSTEM_FILE = Path("/etc/ssh/ssh_config")
+GLOBAL_KNOWN_HOSTS = ("/etc/ssh/ssh_known_hosts", "/etc/ssh/ssh_known_hosts2")
 
 Values = Mapping[str, Sequence[str]]
 """Values of settings, by their names in lower case."""
 
 _NOBODY = "sealcluster-no-user"
 _BUILT_IN_KEYS = {"~/.ssh/id_rsa", "~/.ssh/id_ecdsa", "~/.ssh/id_ed25519"}
+_USER_KNOWN_HOSTS = ("~/.ssh/known_hosts", "~/.ssh/known_hosts2")
+_OF_KEY_CHECKING = {"hostname", "hostkeyalias", "userknownhostsfile", "globalknownhostsfile", "stricthostkeychecking"}
+_SETTING = re.compile(r"(?m)^[ \t]*(\w+)[ \t=]+(\S.*)")
+_WORD = re.compile(r'"([^"]+)"|(\S+)')
 _TOKEN = re.compile(r"%(.)")
 _BYTE_ORDER_MARKS = ("\\357\\273\\277", "\\377\\376", "\\376\\377")
 """As ssh prints them."""
@@ -46,6 +52,24 @@ class HostConfig:
     """The ProxyCommand, with its tokens replaced."""
 
 
+@dataclass(frozen=True, slots=True)
+class KeyChecking:
+    """How `ssh` checks the host key of one name."""
+
+    address: str
+    files: tuple[Path, ...]
+    """The user's and the system's known_hosts files."""
+    alias: str = ""
+    """The value of HostKeyAlias."""
+    is_strict: bool = False
+    """True for `StrictHostKeyChecking yes`."""
+
+    @classmethod
+    def by_default(cls, address: str) -> KeyChecking:
+        """Returns what `ssh` does without a configuration."""
+        return cls(address, tuple(Path(file).expanduser() for file in (*_USER_KNOWN_HOSTS, *GLOBAL_KNOWN_HOSTS)))
+
+
 def user_file() -> Path:
     """The user's configuration."""
     return Path.home() / ".ssh/config"
@@ -56,7 +80,7 @@ def host_config(file: Path, name: str, user: str = "", port: int = 0) -> HostCon
     if not file.is_file():
         return HostConfig(name.lower(), user, port)
     values = _values(name, file, user, port)
-    first = {key: found[0] for key, found in values.items() if found and found[0] != "none"}
+    first = _first(values)
     address, login, number = first.get("hostname", name).lower(), first.get("user", ""), int(first.get("port", 22))
     tokens = _tokens(name, address, login or getpass.getuser(), number, first)
     command = "" if first.get("proxyusefdpass") == "yes" else first.get("proxycommand", "")
@@ -70,15 +94,62 @@ def host_config(file: Path, name: str, user: str = "", port: int = 0) -> HostCon
     )
 
 
+def key_checking(file: Path, name: str, user: str, port: int) -> KeyChecking:
+    """Returns how `ssh -l USER -p PORT NAME` checks the host key. Raises TerminalError if the file cannot be read."""
+    in_force = (file, SYSTEM_FILE) if _is_usual(file) else (file,)
+    if not any(keyword in _OF_KEY_CHECKING for each in in_force for keyword, _ in settings_in(each)):
+        return KeyChecking.by_default(name)  # saves a process for each host
+    values = _values(name, file, user, port)
+    first = _first(values)
+    address = first.get("hostname", name).lower()
+    tokens = _tokens(name, address, user, port, first)
+    # ssh prints paths without quotes, and with the account's home instead of $HOME.
+    texts = (*(values.get("userknownhostsfile") or _USER_KNOWN_HOSTS), *(values.get("globalknownhostsfile") or GLOBAL_KNOWN_HOSTS))
+    paths = (path for text in texts for path in re.split(r" (?=[/~])", text) if path != "none")
+    of_account = f"^{re.escape(str(Path(_account().pw_dir, '.ssh')))}/"
+    files = tuple(Path(_path(re.sub(of_account, "~/.ssh/", path), tokens)) for path in paths)
+    return KeyChecking(address, files, first.get("hostkeyalias", "").lower(), first.get("stricthostkeychecking") in ("true", "yes"))
+
+
+def settings_in(file: Path, including: tuple[Path, ...] = ()) -> Iterator[tuple[str, list[str]]]:
+    """Yields the keyword, in lower case, and the words of each line of a configuration and of the files that it includes.
+
+    It does not matter to which hosts a line applies. A file that cannot be read has no lines.
+    """
+    try:
+        text = file.read_text(encoding="utf-8-sig", errors="replace") if file.is_file() and file not in including else ""
+    except OSError:
+        return
+    including = (*including, file)
+    for keyword, rest in _SETTING.findall(text):
+        words = [quoted or plain for quoted, plain in _WORD.findall(re.split(r"\s#", rest)[0])]
+        if keyword.lower() != "include":
+            yield keyword.lower(), words
+            continue
+        for pattern in words:
+            for path in sorted(glob.glob(str(including[0].parent / os.path.expanduser(pattern)))):  # noqa: PTH111, PTH207 - never raise
+                yield from settings_in(Path(path).resolve(), including)
+
+
+def _first(values: Values) -> dict[str, str]:
+    return {key: found[0] for key, found in values.items() if found and found[0] != "none"}
+
+
+def _is_usual(file: Path) -> bool:
+    """Returns True if `ssh` reads this file by itself, and then also the system's. It ignores $HOME."""
+    return file == Path(_account().pw_dir, ".ssh/config")
+
+
 def _values(name: str, file: Path, user: str, port: int) -> Values:
     program = shutil.which("ssh")
     if program is None:
         from sealcluster.ssh.config_without_ssh import read_values  # noqa: PLC0415 - asyncssh is slow to load
 
-        return read_values(name, file, user, port)
-    _refuse_carriage_returns(file)
+        return read_values(name, file, user, port) if file.is_file() else {}
+    if file.is_file():
+        _refuse_carriage_returns(file)
     words = [*(("-l", user) if user else ()), *(("-p", str(port)) if port else ()), "--", name]
-    usual = file == Path(_account().pw_dir, ".ssh/config")  # ssh ignores $HOME
+    usual = _is_usual(file)
     values = _ask(program, [*(() if usual else ("-F", str(file))), *words], file)
     if user or values["user"] != [_account().pw_name]:
         return values

@@ -50,7 +50,7 @@ class Desk:
         subprocess.run(["ssh-add", "-q", *(self.key(f"other{number}") for number in range(7)), *last], env=self.env, check=True)
 
     def configure(self, lines):
-        general = "Host *\n  StrictHostKeyChecking no\n  UserKnownHostsFile /dev/null\n  BatchMode yes\n"
+        general = "Host *\n  StrictHostKeyChecking no\n  UserKnownHostsFile /dev/null\n  GlobalKnownHostsFile none\n  BatchMode yes\n"
         (self.home / ".ssh/config").write_text(f"Host cp1\n  HostName 127.0.0.1\n  Port {self.sshd.port}\n  User root\n{lines}\n{general}")
 
     def adopt(self, *more):

@@ -164,7 +164,7 @@ def test_a_bastion_may_not_change_its_key(restart):
         assert len(sim.management.history) == written, "it is written once"
         if restart:
             await sim.operators[-1].kill()
-        sim.model.network.bastion_key = "ssh-ed25519 AAAAbastion2"
+        sim.model.network.bastion_key = sim.model.machine("w1").host_key
         if restart:
             sim.start()
         for host in ("m1", "w1"):

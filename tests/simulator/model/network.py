@@ -41,7 +41,7 @@ class Network:
     """What a filter between two machines answers, by the names of source and target, and the port."""
     bastion: str | None = None
     """Address of the bastion, if machines can only be reached through one."""
-    bastion_key: str = "ssh-ed25519 AAAAbastion1"
+    bastion_key: str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "B" * 43
     """The bastion's host key."""
     bastion_answers: bool = True
     external: dict[str, tuple[str, ...]] = field(default_factory=dict)

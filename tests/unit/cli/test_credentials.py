@@ -115,6 +115,7 @@ def manifest(cli):
         document = yaml.safe_load(cli("gen", ROOTFS, CNI, "--masters", "10.0.0.11").out)
         document["spec"]["ssh"] = ssh
         file.write_text(yaml.safe_dump(document))
+        cli.environment.model.machine("a").change_host_key()
         known.write_text(f"10.0.0.11 {cli.environment.model.machine('a').host_key}\n")
         return str(file), str(known)
 

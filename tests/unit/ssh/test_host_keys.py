@@ -3,9 +3,11 @@
 import asyncssh
 import pytest
 
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import HostKeyMismatch, TerminalError
 from sealcluster.core.ports import HostKeyPolicy
 from sealcluster.ssh.host_keys import Trust, line_of
+from sealcluster.ssh.known_hosts import Listed
+from sealcluster.ssh.user_known_hosts import UserKnownHosts
 
 A, B = (asyncssh.generate_private_key("ssh-ed25519").convert_to_public() for _ in range(2))
 RSA = asyncssh.generate_private_key("ssh-rsa", key_size=2048).convert_to_public()
@@ -39,6 +41,45 @@ def test_a_host_key_is_accepted_only_if_the_policy_trusts_it(policy, shown, acce
     assert Trust.of(policy, "h1", "10.0.0.1", 22).accepts(shown) is accepted
 
 
+def files(*keys, **more):
+    return UserKnownHosts(Listed(keys, **more))
+
+
+WITH_FILES = {
+    "the cluster's text overrules the user's files": (HostKeyPolicy(known_hosts=HERE), files(B), A, True),
+    "they decide for a host that the text lacks": (HostKeyPolicy(True, None, ELSEWHERE), files(B), A, False),
+    "they revoke what the text lists": (HostKeyPolicy(known_hosts=HERE), files(revoked=(A,)), A, False),
+    "they revoke the recorded key": (HostKeyPolicy(pinned=line_of(A)), files(revoked=(A,)), A, False),
+    "they do not replace the recorded key": (HostKeyPolicy(pinned=line_of(A)), files(A, B), B, False),
+    "they list the recorded key among others": (HostKeyPolicy(pinned=line_of(A)), files(B, A), A, True),
+    "they list another type than the recorded one": (HostKeyPolicy(pinned=line_of(A)), files(RSA), A, True),
+    "they still list a reinstalled host": (HostKeyPolicy(False, line_of(B), None, REPLACED), files(A, RSA), B, True),
+    "their CA ends trust on first use": (HostKeyPolicy(True), files(authorities=(B,)), A, False),
+    "their CA does not end the recorded key": (HostKeyPolicy(pinned=line_of(A)), files(authorities=(B,)), A, True),
+    "a strict ssh does not end the recorded key": (HostKeyPolicy(pinned=line_of(A)), UserKnownHosts(is_strict=True), A, True),
+}
+
+
+@pytest.mark.parametrize(("policy", "user", "shown", "accepted"), WITH_FILES.values(), ids=WITH_FILES)
+def test_the_files_of_the_users_ssh_count_after_the_clusters_own_keys(policy, user, shown, accepted):
+    assert Trust.of(policy, "h1", "10.0.0.1", 22, user).accepts(shown) is accepted
+
+
+def test_a_recorded_key_that_ssh_would_refuse_is_refused_but_is_no_sign_of_a_reinstallation():
+    with pytest.raises(TerminalError, match="is recorded, but your ssh expects") as caught:
+        Trust.of(HostKeyPolicy(pinned=line_of(A)), "h1", "10.0.0.1", 22, files(B))
+    assert not isinstance(caught.value, HostKeyMismatch)
+
+
+def test_a_line_without_the_port_in_the_clusters_text_ends_trust_on_first_use():
+    assert not Trust.of(HostKeyPolicy(True, None, HERE), "h1", "10.0.0.1", 2222).accepts(B)
+
+
+def test_a_network_which_ssh_does_not_match_does_not_leave_its_hosts_to_first_use():
+    with pytest.raises(TerminalError, match="the line of this host cannot be read"):
+        Trust.of(HostKeyPolicy(True, None, f"10.0.0.0/24 {line_of(A)}"), "h1", "10.0.0.1", 22)
+
+
 def test_known_hosts_of_another_port():
     trust = Trust.of(HostKeyPolicy(known_hosts=f"[10.0.0.1]:2222 {line_of(A)}\n"), "h1", "10.0.0.1", 2222)
     assert trust.accepts(A)
@@ -69,8 +110,8 @@ def test_an_unknown_key_is_named_with_its_fingerprint():
 
 def test_the_type_of_the_known_key_is_requested_first():
     trust = Trust.of(HostKeyPolicy(pinned=line_of(RSA)), "h1", "10.0.0.1", 22)
-    assert trust.algorithms[0].startswith("rsa-sha2")
-    assert "ssh-ed25519" in trust.algorithms
+    assert trust.algorithms()[0].startswith("rsa-sha2")
+    assert "ssh-ed25519" in trust.algorithms()
 
 
 @pytest.mark.parametrize("policy", [HostKeyPolicy(pinned="rubbish"), HostKeyPolicy(known_hosts="10.0.0.1 ssh-ed25519 AAAA\n")])

@@ -139,19 +139,20 @@ class FirstHostKeys:
         where = _address_with_port(address, port)
         return self._state().bastion_keys.get(where) or self._bastions.get(where)
 
-    def learn(self, target: HostTarget, host_key: str, bastion_keys: Sequence[str], *, claimed: bool) -> None:
+    def learn(self, target: HostTarget, host_key: str, bastion_keys: Sequence[str], *, claimed: bool, has_user: bool = False) -> None:
         """Remember the keys that a host and its jump hosts showed, if this was their first use.
 
-        An empty key means that there was no connection.
+        An empty key means that there was no connection. `has_user`: the user's known_hosts files may have vouched for the keys.
+        Then they are remembered under any policy, because an operator that gets the cluster later has no such files.
         """
-        if not claimed and target.keys.trust_on_first_use:
+        if not claimed and (target.keys.trust_on_first_use or has_user):
             is_first_use = self.host(target.name, target.address, target.port) is None
             if is_first_use and host_key:
                 self._hosts[target.name] = FirstKey(target.address, target.port, host_key)
         jump = target.bastion
         for key in bastion_keys:
             assert jump is not None
-            may_trust = bool(key) and jump.keys.trust_on_first_use
+            may_trust = bool(key) and (jump.keys.trust_on_first_use or has_user)
             if may_trust and self.bastion(jump.address, jump.port) is None:
                 self._bastions[_address_with_port(jump.address, jump.port)] = key
             jump = jump.bastion

@@ -15,6 +15,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from sealcluster.api import Host, Reason
+from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.disruption.drain_purpose import Purpose, drained_for
 from sealcluster.core.errors import HostAnswers, SealError, TerminalError
 from sealcluster.core.facts import HostFacts
@@ -190,7 +191,8 @@ class HostObserver:
         if connection.host_key:
             observation.host_key = connection.host_key
             observation.host_key_from = (reach.address, reach.port)
-        self._known.first_keys.learn(reach, connection.host_key, connection.bastion_keys, claimed=claimed)
+        has_user = self._known.in_force.managed_by is ManagedBy.COMMAND_LINE
+        self._known.first_keys.learn(reach, connection.host_key, connection.bastion_keys, claimed=claimed, has_user=has_user)
 
     def _record_facts(self, observation: Observation, facts: HostFacts, reach: HostTarget, now: float) -> None:
         """Note the facts of a successful observation that began at `now`, and end the host's backoff."""

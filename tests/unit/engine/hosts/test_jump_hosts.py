@@ -1,5 +1,7 @@
 """Each jump host of a chain has its own login and its own recorded key."""
 
+import pytest
+
 from sealcluster.api import SealClusterSpec
 from sealcluster.core.ports import Credentials
 from sealcluster.core.state import StateRecord
@@ -26,3 +28,14 @@ async def test_the_keys_of_all_jump_hosts_are_recorded_and_then_required():
     last = (await target(desired, Secrets(), cluster.hosts[0], None, FirstHostKeys(lambda: state))).bastion
     found = [(jump.address, jump.credentials.user, jump.credentials.password, jump.keys.pinned) for jump in (last.bastion, last)]
     assert found == [("gate.example.com", "door", "outer", "outer key"), ("10.0.0.1", "root", "all", "inner key")]
+
+
+@pytest.mark.parametrize(("has_user", "recorded"), [(True, {"10.0.0.1:22": "key"}), (False, {})])
+async def test_a_key_that_only_the_users_files_may_know_is_recorded_for_a_later_operator(has_user, recorded):
+    ssh = {"credentialsSecretRef": {"name": "all"}, "bastion": {"address": "10.0.0.1"}}
+    cluster, state = SealClusterSpec.model_validate({**spec(1, 0).dump(), "ssh": ssh}), StateRecord("c1")
+    seen = FirstHostKeys(lambda: state)
+    reach = await target(Desired(name="demo", namespace="t", generation=1, spec=cluster), Secrets(), cluster.hosts[0], None, seen)
+    seen.learn(reach, "host key", ("key",), claimed=False, has_user=has_user)
+    state = seen.recorded(state, cluster)
+    assert (state.bastion_keys, bool(state.first_keys)) == (recorded, has_user)
