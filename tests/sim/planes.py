@@ -17,12 +17,13 @@ def simulate_operator(
     ready: bool = False,
     seed: int = 1,
     limit: float = 50_000,
+    approves_removals: bool = True,
     **more: object,
 ) -> None:
     """Apply `spec`, start an operator and run the scenario. With `ready`, first wait until the cluster is ready. `limit`: virtual seconds."""
 
     async def main() -> None:
-        plane = Plane(seed, CRD)
+        plane = Plane(seed, CRD, approves_removals=approves_removals)
         try:
             plane.submit(spec, **more)
             plane.start()

@@ -4,6 +4,7 @@ import asyncio
 import inspect
 from collections import defaultdict
 from collections.abc import Awaitable, Callable
+from functools import partial
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.phases.backups import backups_finished
@@ -39,8 +40,8 @@ async def job_runs(sim: Simulation, machine: str, step: str) -> None:
 class CheckedSimulation(Simulation):
     """One cluster in a new model. Every report is checked against the invariants."""
 
-    def __init__(self, seed: int, spec: SealClusterSpec) -> None:
-        super().__init__(seed, spec)
+    def __init__(self, seed: int, spec: SealClusterSpec, *, approves_removals: bool = False) -> None:
+        super().__init__(seed, spec, approves_removals=approves_removals)
         self.on_report = self._report
         self.each: list[Callable[[Report], None]] = []
         self._seen: dict[tuple[str, str, str, int], int] = {}
@@ -139,23 +140,31 @@ Scenario = Callable[[CheckedSimulation], Awaitable[None]]
 
 
 def simulate(
-    spec: SealClusterSpec, scenario: Scenario, seed: int = 1, limit: float = 20 * PATIENCE, *, prepare: Scenario | None = None
+    spec: SealClusterSpec,
+    scenario: Scenario,
+    seed: int = 1,
+    limit: float = 20 * PATIENCE,
+    *,
+    prepare: Scenario | None = None,
+    approves_removals: bool = True,
 ) -> CheckedSimulation | None:
     """Run a scenario in a new model, then check the invariants. Return the simulation to a caller that uses the result.
 
     `prepare` runs before the scenario. Tests with the same `prepare` share its run (see `shared_starts`), so it may change only the simulation.
+    Without `approves_removals`, an edit that needs an approval waits until the scenario gives it.
     """
+    create = partial(CheckedSimulation, seed, spec, approves_removals=approves_removals)
     failure_of_copy = ""
     first_steps = prepare or (_settle if shared_starts.begins_with(scenario, "sim.settled()") else None)
     if first_steps is not None and shared_starts.may_share(inspect.currentframe().f_back):
-        key = (spec.model_dump_json(), spec.model_dump_json(exclude_unset=True), seed, limit, first_steps)
-        start = shared_starts.get(key, lambda rest: _run(CheckedSimulation(seed, spec), first_steps, rest), limit)
+        key = (spec.model_dump_json(), spec.model_dump_json(exclude_unset=True), seed, limit, first_steps, approves_removals)
+        start = shared_starts.get(key, lambda rest: _run(create(), first_steps, rest), limit)
         if start is not None:
             failure_of_copy = start.failure_of(scenario)
             if not failure_of_copy:
                 return None
     # A failed copy is repeated here, so that pytest shows the assertion and can start its debugger.
-    sim = _from_the_start(spec, seed, limit, *filter(None, (prepare, scenario)))
+    sim = _from_the_start(create, limit, *filter(None, (prepare, scenario)))
     assert not failure_of_copy, f"the scenario fails only in a copy of a shared start: {failure_of_copy}"
     return sim
 
@@ -182,11 +191,11 @@ async def _run(sim: CheckedSimulation, *parts: Scenario) -> None:
         await sim.end()
 
 
-def _from_the_start(spec: SealClusterSpec, seed: int, limit: float, *parts: Scenario) -> CheckedSimulation:
+def _from_the_start(create: Callable[[], CheckedSimulation], limit: float, *parts: Scenario) -> CheckedSimulation:
     created: list[CheckedSimulation] = []
 
     async def main() -> None:
-        created.append(CheckedSimulation(seed, spec))
+        created.append(create())
         await _run(created[0], *parts)
 
     try:

@@ -96,7 +96,7 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
     counts: Counter[str] = Counter()
 
     async def scenario() -> None:
-        sim = Simulation(seed, spec)
+        sim = Simulation(seed, spec, approves_removals=True)
         sim.on_report = lambda report: invariants.check(sim, report)
         owner = Owner(sim, rng, counts)
         try:

@@ -211,7 +211,7 @@ def run(seed: int) -> tuple[Outcome, Counter[str]]:
     outcome, counts = Outcome(seed), Counter([*events, *(["swapped BMCs"] if swapped else [])])
 
     async def scenario() -> None:
-        sim = Simulation(seed, with_bmcs(spec, **swapped))
+        sim = Simulation(seed, with_bmcs(spec, **swapped), approves_removals=True)
         night = Night(sim, rng)
         _add_judges(sim)
         quirks = random.Random(f"quirks/{seed}")  # its own sequence, so that a seed keeps its events

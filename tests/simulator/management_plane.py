@@ -12,7 +12,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from sealcluster.api import SealClusterSpec
+from sealcluster.api import APPROVE_REMOVAL_ANNOTATION, SealClusterSpec
 from sealcluster.core.state import StateRecord
 from sealcluster.kube import secret_data
 from sealcluster.kube.records import unpack_state
@@ -40,9 +40,11 @@ Snapshot = tuple[dict[Key, Object], dict[Key, Any]]
 class Plane:
     """Create it inside a running `VirtualLoop`. Users' changes to objects never meet the faults that are injected for operators."""
 
-    def __init__(self, seed: int, crd: Path, name: str = "demo") -> None:
+    def __init__(self, seed: int, crd: Path, name: str = "demo", *, approves_removals: bool = False) -> None:
         self.seed = seed
         self.name = name
+        self.approves_removals = approves_removals
+        """As in `Simulation`."""
         self.model = Model(seed)
         self.kube = FakeKube(VirtualClock(), crd, latency=0.02)
         self.images = ModelImages(self.model.timing)
@@ -71,6 +73,17 @@ class Plane:
                     self.model.violate(f"status: {problem}")
                 for problem in self._claims(body):
                     self.model.violate(f"status: {problem}")
+                self._answer(body)
+
+    def _answer(self, body: Object) -> None:
+        """Show the judge what this version of the object asks and answers, and let the person approve the removal that waits."""
+        removal, annotations = body.get("status", {}).get("removal"), body["metadata"].get("annotations", {})
+        if removal is not None:
+            self.model.removals.note_question(removal["digest"], removal["hosts"])
+        self.model.removals.note_answers(annotations)
+        is_open = removal is not None and annotations.get(APPROVE_REMOVAL_ANNOTATION) != removal["digest"]
+        if self.approves_removals and is_open and self.object() is not None:
+            self.annotate(**{APPROVE_REMOVAL_ANNOTATION: removal["digest"]})
 
     def _claims(self, body: Object) -> list[str]:
         """Reasons why the object must not say Ready for its current generation."""

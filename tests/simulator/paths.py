@@ -19,7 +19,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, NamedTuple
 
-from sealcluster.api import APPROVE_REMOVAL_ANNOTATION, SealClusterSpec
+from sealcluster.api import SealClusterSpec
 from sealcluster.status.report import Report
 from simulator import add_ons, clock, echoes, invariants, logins, spec_edits, specs
 from simulator.cluster_state import state_of
@@ -157,7 +157,7 @@ async def _states(
     seed: int, first: SealClusterSpec, blocked: SealClusterSpec | None, second: SealClusterSpec | None, problems: list[str]
 ) -> dict[str, Mapping[str, Any]]:
     """Create a cluster, try and revert the blocked spec, and apply the second one. Return the state after each step that ended."""
-    sim = Simulation(seed)
+    sim = Simulation(seed, approves_removals=True)
     sim.model.add(Machine("w1", specs.address(21)))  # it is the same machine under any name in the spec
     sim.submit(first)
     sim.on_report = partial(_check, sim)
@@ -215,10 +215,7 @@ async def _settled(sim: Simulation) -> Report:
     def is_at_rest(report: Report) -> bool:
         return _is_current(sim, report) and report.ready and not report.view.leaving and not tends_registry(report)
 
-    report = await sim.until(lambda r: is_at_rest(r) or (_is_current(sim, r) and r.view.removal is not None), PATIENCE)
-    if report.view.removal is not None and sim.desired is not None:  # the former spec guards its hosts, also against a revert
-        sim.submit(sim.desired.spec, annotations={APPROVE_REMOVAL_ANNOTATION: report.view.removal.digest})
-        await sim.until(is_at_rest, PATIENCE)
+    await sim.until(is_at_rest, PATIENCE)
     await asyncio.sleep(60)
     return await sim.until(is_at_rest, PATIENCE)
 

@@ -283,7 +283,7 @@ def outcome_of(seed: int, spec: SealClusterSpec, scenario: Callable[[Simulation]
     outcome = Outcome(seed)
 
     async def main() -> None:
-        sim = Simulation(seed, spec)
+        sim = Simulation(seed, spec, approves_removals=True)
         sim.on_report = lambda report: invariants.check(sim, report)
         try:
             await scenario(sim)

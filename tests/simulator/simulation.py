@@ -6,10 +6,10 @@ import asyncio
 import contextvars
 import random
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
-from sealcluster.api import SealClusterSpec
+from sealcluster.api import APPROVE_REMOVAL_ANNOTATION, SealClusterSpec
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.errors import Fenced, TransientError
 from sealcluster.core.safety.masking import own_mask
@@ -71,9 +71,11 @@ class Operator:
 class Simulation:
     """One model with one cluster. Create it inside a running `VirtualLoop`."""
 
-    def __init__(self, seed: int = 0, spec: SealClusterSpec | None = None, name: str = "demo") -> None:
+    def __init__(self, seed: int = 0, spec: SealClusterSpec | None = None, name: str = "demo", *, approves_removals: bool = False) -> None:
         self.seed = seed
         self.name = name
+        self.approves_removals = approves_removals
+        """True while the person means each edit, and approves the removal that the status names. Scenarios then never see it wait."""
         self.random = random.Random(seed)
         self.model = Model(seed)
         self.management = FakeManagement(name)
@@ -124,9 +126,25 @@ class Simulation:
             record = self.state_id()
             if record:
                 self.model.deleting.add(record)
+        self._deliver(self.desired)
+
+    def _deliver(self, desired: Desired) -> None:
+        self.desired = desired
+        self.model.removals.note_answers(desired.annotations)
         for operator in self.operators:
             if operator.engine is not None and not operator.effects.dead:
-                operator.engine.update(self.desired)
+                operator.engine.update(desired)
+
+    def _answer(self, report: Report) -> bool:
+        """Show the person the removal that waits in this report. Return True if they deal with it."""
+        removal, desired = report.view.removal, self.desired
+        if removal is None or desired is None:
+            return False
+        self.model.removals.note_question(removal.digest, removal.hosts)
+        if self.approves_removals and report.view.generation == desired.generation:
+            self.model.note(f"the person approves the removal of {', '.join(removal.hosts)}")
+            self._deliver(replace(desired, annotations={**desired.annotations, APPROVE_REMOVAL_ANNOTATION: removal.digest}))
+        return self.approves_removals
 
     def state_id(self) -> str:
         """Cluster ID from the state record. Empty before the first operator has started."""
@@ -171,6 +189,8 @@ class Simulation:
             self._usable_nodes.report(report)
             for violation in reused_results.outdated(report.view) if self.replans else ():
                 self.model.violate(violation)
+            if self._answer(report):
+                return
             operator.reports.append(report)
             self.on_report(report)
 

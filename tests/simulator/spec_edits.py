@@ -144,7 +144,7 @@ VALUES: Mapping[str, Sequence[Any]] = {
     "rollout.task.timeout": ["5m"],
     "rollout.removalApproval": ["Never"],
     "rollout.hold": [{"gpu": "yes"}],
-    "rollout.removalPeriod": ["24h"],
+    "rollout.removalPeriod": ["1h"],
     "hostRepair.after": ["5m"],
     "hostRepair.rebuild": [True],
 }

@@ -191,8 +191,7 @@ class Rollout(ApiModel):
 
     local_volumes: LocalVolumePolicy | None = None
     """What happens before a host is removed, renamed or given another role while it holds the only copy of a PVC's data. Acknowledge: it waits for an
-    annotation that names the host; the status has the command. Warn: it begins at once. Default: Acknowledge, but Warn in adopted clusters and in
-    those that were created before this field existed."""
+    annotation that names the host; the status has the command. Warn: it begins at once. Default: Acknowledge."""
 
     windows: Annotated[tuple[Window, ...], Field(max_length=16)] = ()
     """Times in which the update of a host may begin, whatever it consists of, and that of the pod network. An update that has begun is
@@ -205,13 +204,13 @@ class Rollout(ApiModel):
 
     removal_approval: RemovalApproval | None = None
     """Which edits of spec.hosts wait until a person approves them with an annotation; the status has the command. Large: those that shrink the
-    control plane, replace several of its hosts, keep none of several hosts, or remove more than one worker and more than a quarter of them.
-    Always: those that remove any host. A new name or role removes a host too. Default: Large if approval is Manual, else Never. The operator's
-    settings may be stricter."""
+    control plane, replace several of its hosts, remove more than one worker and more than a quarter of them, or remove a host and keep none
+    that takes ordinary pods. Always: those that remove any host. A new name or role removes a host too. A laxer value counts only for later
+    edits, and the operator's settings may be stricter. Default: Large."""
 
     removal_period: Duration | None = None
     """With removalApproval Large, the machines that were removed within this period count together with those that an edit removes, so that
-    several small edits cannot add up to a large removal. Default: only workers that are still being removed count.
+    several small edits cannot add up to a large removal. Default: 24h.
     Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
 
     task: Task | None = None

@@ -6,23 +6,22 @@ The engine and `sealcluster validate` both ask here, so the check of a pull requ
 from collections.abc import Iterator, Sequence
 
 from sealcluster.api.field_errors import FieldError
-from sealcluster.api.hosts import Host
-from sealcluster.api.lifecycle import Approval, RemovalApproval
+from sealcluster.api.hosts import Host, TaintEffect
+from sealcluster.api.lifecycle import RemovalApproval
 from sealcluster.api.scalars import duration
 from sealcluster.api.spec import SealClusterSpec
+
+DEFAULT_PERIOD = "24h"
 
 
 def removal_approval(spec: SealClusterSpec) -> RemovalApproval:
     """Returns which removals need an approval by this spec."""
-    if spec.rollout.removal_approval is not None:
-        return spec.rollout.removal_approval
-    return RemovalApproval.LARGE if spec.rollout.approval is Approval.MANUAL else RemovalApproval.NEVER
+    return spec.rollout.removal_approval or RemovalApproval.LARGE
 
 
 def removal_period(spec: SealClusterSpec) -> float:
-    """Returns the seconds over which removals add up by this spec; 0 if they do not."""
-    period = spec.rollout.removal_period
-    return duration(period).total_seconds() if period else 0.0
+    """Returns the seconds over which removals add up by this spec."""
+    return duration(spec.rollout.removal_period or DEFAULT_PERIOD).total_seconds()
 
 
 def strictest(*policies: RemovalApproval) -> RemovalApproval:
@@ -38,7 +37,7 @@ def departures(before: SealClusterSpec, after: SealClusterSpec) -> tuple[str, ..
 def is_large_removal(
     before: SealClusterSpec, after: SealClusterSpec, *, workers_under_way: int = 0, workers_back: int = 0, control_plane_removed: int = 0
 ) -> bool:
-    """Returns True if the edit shrinks the control plane, replaces several of its hosts, removes many workers, or keeps none of several hosts.
+    """Returns True if the edit shrinks the control plane, replaces several of its hosts, removes many workers, or keeps no host for pods.
 
     Many are more than one, and more than a quarter. The other arguments count the machines of earlier edits: workers that are leaving
     or have left, workers that were reset and are in `before` again, and control-plane hosts.
@@ -48,13 +47,26 @@ def is_large_removal(
     replaces_several = control_plane > 0 and control_plane + control_plane_removed > 1
     if replaces_several or len(after.control_plane()) < len(before.control_plane()):
         return True
-    if len(leaving) > 1 and len(leaving) == len(before.hosts):
+    if leaving and not _keeps_host_for_pods(before, after):
         return True
     workers = len(leaving) - control_plane
     if not workers:
         return False
     workers += workers_under_way + workers_back
     return workers > 1 and 4 * workers > len(before.workers()) + workers_under_way
+
+
+def _keeps_host_for_pods(before: SealClusterSpec, after: SealClusterSpec) -> bool:
+    """Returns True if a host that the edit does not reset takes ordinary pods. A new one does not count, because it may never join."""
+    present = {(host.name, host.is_control_plane) for host in before.hosts}
+    return any(_takes_pods(host) for host in after.hosts if (host.name, host.is_control_plane) in present)
+
+
+def _takes_pods(host: Host) -> bool:
+    """Returns True if the host's entry lets ordinary pods run there. A control-plane host keeps its taint when it becomes the only host."""
+    has_control_plane_taint = host.is_control_plane and not host.is_also_worker and host.taints != ()
+    repels_pods = any(taint.effect is not TaintEffect.PREFER_NO_SCHEDULE for taint in host.taints or ())
+    return not (has_control_plane_taint or repels_pods or host.maintenance)
 
 
 def impossible_removals(before: SealClusterSpec, after: SealClusterSpec) -> Iterator[FieldError]:

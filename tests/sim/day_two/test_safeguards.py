@@ -118,7 +118,7 @@ SAFEGUARDS = {
     ),
     "a removal waits for its approval": Safeguard(
         {"engine.acceptance.unapproved_removal": nothing},
-        "1+1 plain outside-operator 1 removal-approval,short-list",
+        "1+1 plain outside-operator 1 short-list",
         "left without an approval",
     ),
     "a PDB holds a power cut back": Safeguard(

@@ -67,7 +67,7 @@ def test_mounting_the_disk_is_the_whole_repair(hosts):
         assert sim.work() == {}
         assert has(sim, "before")
 
-    simulate(guarded(*hosts), scenario)
+    simulate(guarded(*hosts), scenario, approves_removals=False)
 
 
 @pytest.mark.parametrize("hosts", [SMALL, LARGE])
@@ -82,7 +82,7 @@ def test_without_the_disk_the_printed_remedy_leads_to_ready(hosts):
         assert has(sim, "before")
         assert set(sim.work().get("w1", ())) <= {"backup-copies"}
 
-    simulate(guarded(*hosts), scenario)
+    simulate(guarded(*hosts), scenario, approves_removals=False)
 
 
 def test_a_running_step_writes_nothing_to_an_api_server_that_has_just_come_back():
@@ -100,7 +100,7 @@ def test_a_running_step_writes_nothing_to_an_api_server_that_has_just_come_back(
         assert written
         assert set(written) <= {key.name for key in sim.kube.objects}
 
-    simulate(guarded(*LARGE), scenario)
+    simulate(guarded(*LARGE), scenario, approves_removals=False)
 
 
 def test_a_reboot_with_the_disk_is_no_loss():
@@ -111,7 +111,7 @@ def test_a_reboot_with_the_disk_is_no_loss():
         assert sim.last.ready
         assert not any(report.view.without_data for report in sim.operators[-1].reports)
 
-    simulate(guarded(*SMALL), scenario)
+    simulate(guarded(*SMALL), scenario, approves_removals=False)
 
 
 def test_the_only_member_with_the_latest_writes_stays_beside_a_maintenance():
@@ -125,7 +125,7 @@ def test_the_only_member_with_the_latest_writes_stays_beside_a_maintenance():
         start_empty(sim.model, sim.machine("m1"))
         assert command_in(await assert_named_and_left_alone(sim)) == {RESTORE_ANNOTATION: "m2/data"}
 
-    simulate(guarded(*LARGE), scenario)
+    simulate(guarded(*LARGE), scenario, approves_removals=False)
 
 
 @pytest.mark.parametrize("hosts", [SMALL, LARGE])
@@ -138,7 +138,7 @@ def test_the_empty_member_cannot_replace_better_data(hosts):
         await assert_named_and_left_alone(sim, 2)
         assert f"restoring etcd from m1/data: {LOST}" in [problem.message for problem in sim.last.problems]
 
-    simulate(guarded(*hosts), scenario)
+    simulate(guarded(*hosts), scenario, approves_removals=False)
 
 
 def test_the_host_without_its_disk_can_be_replaced_by_another_one():
@@ -191,7 +191,7 @@ def test_a_cluster_of_an_earlier_release_does_not_learn_the_identity_of_an_empty
         await sim.settled(5 * MINUTE)
         assert sim.last.view.state.data.uid == sim.kube.etcd.uid
 
-    simulate(guarded(*hosts), scenario)
+    simulate(guarded(*hosts), scenario, approves_removals=False)
 
 
 def test_an_answer_that_may_be_from_an_empty_etcd_does_not_count(monkeypatch):
@@ -210,7 +210,7 @@ def test_an_answer_that_may_be_from_an_empty_etcd_does_not_count(monkeypatch):
         assert sim.work() == {}
         assert "no answer in time" in sim.last.view.cluster.error
 
-    simulate(guarded(*SMALL), scenario)
+    simulate(guarded(*SMALL), scenario, approves_removals=False)
 
 
 @pytest.mark.sampled
@@ -224,7 +224,7 @@ def test_facts_that_come_with_a_job_leave_the_verdict_on_a_member():
         monitor.saw_host("m1", facts, None)
         assert monitor.loss_of_member("m1") is DataLoss.OTHER_DATA
 
-    simulate(guarded(*SMALL), scenario)
+    simulate(guarded(*SMALL), scenario, approves_removals=False)
 
 
 def test_the_identity_is_not_learnt_while_a_node_is_missing():
@@ -238,7 +238,7 @@ def test_the_identity_is_not_learnt_while_a_node_is_missing():
         await sim.settled()
         assert sim.last.view.state.data.uid == sim.kube.etcd.uid
 
-    simulate(guarded(*SMALL), scenario)
+    simulate(guarded(*SMALL), scenario, approves_removals=False)
 
 
 async def revert_to_before_a_join(sim):
@@ -268,7 +268,7 @@ def test_older_data_stay_older_when_their_revision_has_caught_up(hosts):
         await sim.settled()
         assert "w3" in sim.nodes()
 
-    simulate(guarded(*hosts), scenario)
+    simulate(guarded(*hosts), scenario, approves_removals=False)
 
 
 @pytest.mark.parametrize(("minutes", "is_mount", "needs_confirmation"), [(1, False, False), (9, True, False), (9, False, True)])
@@ -290,7 +290,7 @@ def test_no_write_is_lost_when_the_right_disk_replaces_an_old_copy(minutes, is_m
         await sim.settled(10 * MINUTE)
         assert has(sim, "after-the-snapshot")
 
-    simulate(guarded("m1"), scenario)
+    simulate(guarded("m1"), scenario, approves_removals=False)
 
 
 def test_an_etcd_that_was_filled_again_is_kept_once_that_is_confirmed():
@@ -307,7 +307,7 @@ def test_an_etcd_that_was_filled_again_is_kept_once_that_is_confirmed():
         assert has(sim, "refilled")
         assert sim.last.view.state.data.uid == "0a1b2c3d-refilled"
 
-    simulate(guarded(*SMALL), scenario)
+    simulate(guarded(*SMALL), scenario, approves_removals=False)
 
 
 def test_a_backup_that_is_newer_than_a_reverted_vm_is_offered_and_outlasts_another_choice():

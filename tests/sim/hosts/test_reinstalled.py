@@ -57,7 +57,7 @@ def test_a_worker_returns_twice_although_known_hosts_lists_its_first_key():
         await reinstall(sim, "w1")
         await sim.assert_new_operator_is_idle()
 
-    simulate(cluster("m1", "w1", ssh=STRICT, rollout={"removalApproval": "Always"}), scenario)
+    simulate(cluster("m1", "w1", ssh=STRICT, rollout={"removalApproval": "Always"}), scenario, approves_removals=False)
 
 
 @pytest.mark.thorough

@@ -42,7 +42,7 @@ class Edits(RuleBasedStateMachine):
     @initialize(masters=MASTERS, workers=WORKERS, address=ADDRESSES)
     def begin(self, masters, workers, address):
         async def start():
-            self.sim = Simulation(5, with_address(address, *masters, *workers))
+            self.sim = Simulation(5, with_address(address, *masters, *workers), approves_removals=True)
             self.sim.on_report = lambda report: invariants.check(self.sim, report)
             self.sim.start()
 
@@ -53,7 +53,7 @@ class Edits(RuleBasedStateMachine):
     def edit(self, masters, workers, address):
         async def submit():
             self.sim.model.note(f"APPLY {masters} {workers} {address}")
-            self.sim.submit(with_address(address, *masters, *workers))
+            self.sim.submit(with_address(address, *masters, *workers), approves_removals=True)
 
         self.wanted, self.address = (*masters, *workers), address
         self.runner.run(submit())

@@ -20,9 +20,9 @@ def named(text, **more):
 @pytest.mark.parametrize(
     ("before", "after", "policy", "field"),
     [
-        ("m1 w1 w2", "m1=a w1=b w2=c", "Large", "spec.hosts[0].name"),
+        ("m1 w1 w2", "m1=a w1=b w2=c", None, "spec.hosts[0].name"),
         ("m1 w1 w2", "w1 m1=a", "Never", "spec.hosts[1].name"),
-        ("m1 w1 w2 w3", "m1 w2=w1 w3=w2", "Large", "spec.hosts[2].address"),
+        ("m1 w1 w2 w3", "m1 w2=w1 w3=w2", None, "spec.hosts[2].address"),
         ("m1 m2 m3", "m1 m3=m2", "Never", "spec.hosts[1].address"),
     ],
 )

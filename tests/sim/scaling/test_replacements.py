@@ -13,8 +13,6 @@ from simulator.model.model import RENAMED
 from simulator.model.user_pods import App, UserPods
 from tables import table
 
-GUARD = {"removalApproval": "Large", "removalPeriod": "24h"}
-
 
 def with_applications(sim, *nodes):
     pods = sim.workloads.user_pods = UserPods(sim.model, sim.kube)
@@ -32,17 +30,17 @@ def test_the_only_worker_stays_while_its_replacement_is_silent_and_a_revert_cost
         await sim.settled()
         pods = with_applications(sim, "w1")
         sim.work()
-        sim.submit(cluster("m1", "w2", rollout=GUARD))
+        sim.submit(cluster("m1", "w2"))
         sim.model.power_off(sim.machine("w2"))
         await asyncio.sleep(1800)
         assert all(map(pods.runs, pods.pods))
         assert waits(sim) == {"w1": "w2 to join"}
         assert {problem.host for problem in sim.last.problems} == {"w2"}
-        sim.submit(cluster("m1", "w1", rollout=GUARD))
+        sim.submit(cluster("m1", "w1"))
         await sim.settled()
         assert "w1" not in sim.work()
 
-    simulate(cluster("m1", "w1", rollout=GUARD), scenario)
+    simulate(cluster("m1", "w1"), scenario)
 
 
 @table(
@@ -147,10 +145,10 @@ def test_a_worker_learns_of_a_new_api_server_while_a_pdb_keeps_it_from_being(rol
 def test_quick_commits_that_each_rename_a_control_plane_host_need_an_approval():
     async def scenario(sim):
         await sim.settled()
-        for hosts in ("m1=prod-m1 m2 m3", "m1=prod-m1 m2=prod-m2 m3", "m1=prod-m1 m2=prod-m2 m3=prod-m3"):
-            sim.submit(named(hosts, rollout={"removalApproval": "Large"}))
+        for hosts in ("m1=prod-m1 m2 m3 w1", "m1=prod-m1 m2=prod-m2 m3 w1", "m1=prod-m1 m2=prod-m2 m3=prod-m3 w1"):
+            sim.submit(named(hosts))
             await asyncio.sleep(2)
         await asyncio.sleep(500)
         assert [name for name, steps in sim.work().items() if "clean" in steps] == ["m1"]
 
-    simulate(cluster("m1", "m2", "m3", rollout={"removalApproval": "Large"}), scenario)
+    simulate(cluster("m1", "m2", "m3", "w1"), scenario, approves_removals=False)

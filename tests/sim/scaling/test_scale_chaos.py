@@ -32,7 +32,7 @@ def simulate(seed, tell):
     runs = []
 
     async def main():
-        sim = Simulation(seed, cluster(*BEFORE))
+        sim = Simulation(seed, cluster(*BEFORE), approves_removals=True)
         runs.append(sim.model)
         sim.on_report = lambda report: invariants.check(sim, report)
         sim.start()

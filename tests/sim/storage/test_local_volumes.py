@@ -1,6 +1,7 @@
 """Data of which one host has the only copy: they are named, their host leaves only when told to, and cleaning spares them."""
 
 import asyncio
+import json
 from dataclasses import replace
 
 import pytest
@@ -10,7 +11,6 @@ from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, ACKNOWLEDGE_LOST_ANNOTA
 from sealcluster.cli.output import plan_table
 from sealcluster.core.errors import TransientError
 from sealcluster.core.objects import ObjectId
-from sealcluster.core.state import StateRecord
 from sealcluster.engine import Engine
 from sealcluster.status.builder import status_of
 from sim.simulate import cluster, rows, simulate
@@ -87,12 +87,12 @@ def test_another_role_or_name_waits_too(spec, change):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("is_new", "policy", "waits"), [(False, None, False), (False, "Acknowledge", True), (True, "Warn", False)])
-def test_an_existing_cluster_gets_the_warning_only_unless_its_spec_asks(is_new, policy, waits):
+@pytest.mark.parametrize(("policy", "waits"), [(None, True), ("Warn", False)])
+def test_a_cluster_that_was_created_without_the_guard_waits_too_unless_its_spec_says_warn(policy, waits):
     async def scenario(sim):
         await with_volume(sim)
         await sim.operators[-1].kill()
-        sim.management.state = replace(StateRecord.loads(sim.management.state), guards_volumes=is_new).dumps()
+        sim.management.state = json.dumps(json.loads(sim.management.state) | {"guards_volumes": False})
         sim.submit(cluster("m1", "w2", rollout={"localVolumes": policy}))
         sim.start()
         first = await sim.until(lambda report: report.plans["remove-hosts"].actions or report.problems)

@@ -77,7 +77,7 @@ class Administrator:
         self._values = 0
         sim.bmcs = CheckedBmcs(sim)
         self.power = PowerChecks(sim)
-        sim.on_report = self._check
+        sim.on_report, sim.approves_removals = self._check, True
 
     def _check(self, report: Report) -> None:
         self.checks.report(report)

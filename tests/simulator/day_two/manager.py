@@ -45,7 +45,7 @@ class ManagedSimulation(Simulation):
             until, phases, listen = _has_snapshots, (EtcdSnapshots(), StoreBackups(at_once=True)), lambda _report: None
         operator.engine = Engine(self.desired, ports, holder=operator.name, listener=listen, pace=self.pace, phases=phases)
         try:
-            report = await run_to_end(operator.engine, until)
+            report = await run_to_end(operator.engine, lambda report: until(report) and not self._is_being_approved(report))
         except TransientError as error:
             self.model.note(f"{operator.name}: the command fails: {error}")
             return
@@ -53,6 +53,10 @@ class ManagedSimulation(Simulation):
         if report.released:
             await ports.management.purge()
             operator.finished = True
+
+    def _is_being_approved(self, report: Report) -> bool:
+        """Return True if the command goes on, as one does whose question about the hosts is answered."""
+        return self.approves_removals and report.view.removal is not None
 
 
 @dataclass

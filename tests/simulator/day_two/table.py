@@ -89,7 +89,7 @@ OPERATIONS: dict[str, Operation] = {
     "worker-role": Operation(hosts.toggle_worker_role, weight=0.5),
     "removal-approval": Operation(hosts.guard_removals, once=True),
     "small-edits": Operation(hosts.remove_in_small_edits, hosts=3, once=True, weight=0.3),
-    "short-list": Operation(hosts.shorten_hosts, hosts=2, after=("removal-approval",), weight=0.5),
+    "short-list": Operation(hosts.shorten_hosts, hosts=2, weight=0.5),
     "maintenance": Operation(hosts.maintenance, hosts=2, weight=3),
     "move": Operation(hosts.move_host),
     "move-all": Operation(hosts.move_all, weight=0.5),

@@ -392,6 +392,7 @@ def _remove_services(run: Execution) -> None:
 async def clean_host(run: Execution, op: CleanHost) -> None:
     """Remove everything from the machine. The owner file goes last."""
     machine = run.machine
+    run.model.removals.judge_reset(machine)
     await run.spend(0.2)
     if op.only_prepared and machine.files.exists(f"{op.root}/scripts"):
         run.model.violate(f"{machine.name}: its installation has begun, but its data directories are not cleaned")

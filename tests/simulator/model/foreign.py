@@ -115,6 +115,7 @@ def conversion(run: Execution) -> Iterator[None]:
 async def release_host(run: Execution, op: ReleaseHost) -> None:
     """Remove SealCluster's directory, perhaps after a reset."""
     if op.reset:
+        run.model.removals.judge_reset(run.machine)
         await kubeadm.reset(run)
         run.output = "/usr/bin/kubelet\nnetwork interfaces and rules"
     await run.spend(0.2)

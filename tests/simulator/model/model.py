@@ -20,6 +20,7 @@ from simulator.model.ledger import Ledger
 from simulator.model.machine import Machine
 from simulator.model.network import Network
 from simulator.model.pods import StaticPods
+from simulator.model.removals import Removals
 from simulator.model.timing import Timing
 
 RENAMED = "renamed-"
@@ -45,6 +46,7 @@ class Model:
         """What is in every snapshot of etcd that was ever taken, by sha256."""
         self.deleting: set[str] = set()
         """Cluster IDs that are being deleted with policy Reset."""
+        self.removals = Removals(self)
         self._roles: dict[str, bool | None] = {}
         """By host: whether the specs have it in the control plane. None once one has dropped it or changed that."""
         self._changing: dict[str, list[str]] = {}
@@ -110,6 +112,7 @@ class Model:
 
     def note_spec(self, spec: SealClusterSpec) -> None:
         """Note which hosts a person wants now."""
+        self.removals.note_spec(spec)
         wanted = {str(host.name): host.is_control_plane for host in spec.hosts}
         self._roles = {**wanted, **{name: None for name, role in self._roles.items() if role is None or wanted.get(name) != role}}
 

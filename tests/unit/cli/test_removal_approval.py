@@ -112,23 +112,18 @@ def test_take_back_sets_aside_an_edit_that_was_refused_for_a_value_of_the_wrong_
     assert [host["name"] for host in own.local_spec()["hosts"]] == ALL
 
 
-def test_a_script_that_knows_no_approvals_shrinks_the_cluster_of_run_with_a_warning(cli):
-    machines = cli.machines("a", "b", "c")
-    assert cli.run(nodes=WORKERS).code == 0
-    done = cli("apply", "-f", "-", stdin=only_first_host(cli, rollout={}))
-    assert (done.code, machines["b"].owner) == (0, None)
-    assert "warning: the spec would drain and reset default-w1, default-w2" in done.err
-
-
-def test_a_manifest_that_has_asked_for_approvals_cannot_lose_them_with_its_hosts(cli):
-    cli.machines("a", "b", "c")
-    assert cli.run(nodes=WORKERS).code == 0
-    assert cli("apply", "-f", "-", stdin=cli("status", "-o", "yaml").out).code == 0
-    refused = cli("apply", "-f", "-", stdin=only_first_host(cli, rollout={}))
+@pytest.mark.parametrize("rollout", [{}, {"removalApproval": "Never"}])
+def test_a_script_cannot_shrink_the_cluster_of_run_with_a_manifest_of_its_own(cli, rollout):
+    machines = cli.machines("a", "b", "c", "d", "e")
+    assert cli.run(masters="10.0.0.11-10.0.0.13", nodes="10.0.0.14,10.0.0.15").code == 0
+    manifest = yaml.safe_load(only_first_host(cli))
+    manifest["spec"] = {name: manifest["spec"][name] for name in ("images", "hosts", "ssh")} | ({"rollout": rollout} if rollout else {})
+    refused = cli("apply", "-f", "-", stdin=yaml.safe_dump(manifest))
     assert (refused.code, "needs an approval" in refused.err) == (2, True)
+    assert all(machine.owner for machine in machines.values())
 
 
-def test_the_operator_inside_keeps_the_approval_that_run_has_set(cli, own):
+def test_a_script_needs_the_approval_in_a_self_managed_cluster_too(cli, own):
     assert cli("apply", "-f", "-", stdin=only_first_host(cli, rollout={})).code == 2
     assert sorted(own.nodes()) == ALL
 

@@ -15,7 +15,6 @@ from sealcluster.render.kubeadm.value_types import type_errors
 SPEC = {
     "images": [{"name": "k", "ref": "kubernetes:v1.34.3"}],
     "hosts": [{"name": "m1", "address": "192.0.2.11", "roles": ["control-plane"]}],
-    "rollout": {"removalApproval": "Large"},
 }
 
 

@@ -26,7 +26,6 @@ def cluster(name="a", net=1, version="v1.34.3", **spec):
         "images": [{"name": "kubernetes", "ref": f"kubernetes:{version}"}],
         "hosts": hosts,
         "ssh": {"credentialsSecretRef": {"name": "login"}},
-        "rollout": {"removalApproval": "Large"},
     }
     return {"apiVersion": "sealcluster.io/v1alpha1", "kind": "SealCluster", "metadata": {"name": name}, "spec": usual | spec}
 
@@ -179,7 +178,7 @@ def test_a_cluster_without_hosts_is_an_error_if_no_overlay_adds_them(cli):
     assert "git/a.yaml: a: spec.hosts: is required" in cli("validate", "-f", "git").err
 
 
-@pytest.mark.parametrize(("rollout", "warns"), [({}, True), ({"removalApproval": "Never"}, True), ({"approval": "Manual"}, False)])
+@pytest.mark.parametrize(("rollout", "warns"), [({}, False), ({"removalApproval": "Never"}, True), ({"approval": "Manual"}, False)])
 def test_a_manifest_without_a_guard_against_large_removals_gets_a_warning(cli, rollout, warns):
     done = cli("validate", "-f", "-", stdin=yaml.safe_dump(cluster(rollout=rollout)))
     assert (done.code, done.out, "spec.rollout.removalApproval" in done.err) == (0, "a is valid: 5 hosts\n", warns)

@@ -15,13 +15,15 @@ from sealcluster.rules.removal.removal_approval import unapproved_removal
 FOLDER = ROOT / "tests/golden/formats/cc3347f3"
 TEXT = (FOLDER / "state.json").read_text()
 WITH_REMOVAL = (ROOT / "tests/golden/formats/99cd3660/state.json").read_text()
+RETIRED = {"guards_volumes": True}
+"""Every cluster has this guard, so nothing reads the flag. A record keeps it, so that its copies on the hosts need no rewrite."""
 
 
 def test_a_released_state_record_opens_whole_and_is_stored_unchanged():
     state = StateRecord.loads(TEXT)
     assert state.dumps() == TEXT
     records = (state, *state.bmcs.values(), *state.outages.values(), *state.images.values())
-    assert [record.unknown for record in records if record.unknown] == []
+    assert [record.unknown for record in records if record.unknown] == [RETIRED]
     assert (state.outages["w1"].cause, state.outages["w1"].step, list(state.repairs)) == (Cause.OFF, OutageStep.OFF, ["w1"])
 
 
@@ -39,7 +41,7 @@ def test_a_released_record_with_a_repair_and_a_waiting_removal_opens_whole_and_i
     state = StateRecord.loads(WITH_REMOVAL)
     assert state.dumps() == WITH_REMOVAL
     records = (state, *state.inventory.values(), *state.treatments.values(), *state.images.values())
-    assert [record.unknown for record in records if record.unknown] == []
+    assert [record.unknown for record in records if record.unknown] == [RETIRED]
     assert (state.is_treated("w1"), sorted(state.treatments["w1"].steps)) == (True, ["booted", "reboot", "rebuild", "restart"])
     assert accepted_spec(state).dump() == state.accepted
 
@@ -57,7 +59,7 @@ def test_a_released_record_of_format_2_with_mounts_opens_whole_and_is_stored_unc
     state = StateRecord.loads(text)
     assert (json.loads(text)["format"], state.dumps()) == (2, text)
     records = (state, state.rotation, state.encryption, state.data, *state.inventory.values(), *state.images.values())
-    assert [record.unknown for record in records if record.unknown] == []
+    assert [record.unknown for record in records if record.unknown] == [RETIRED]
     assert (state.rotation.all_keys, state.rotation.unfinished, state.has_rotated_all_keys) == (True, True, True)
     assert [entry.mounts for entry in state.inventory.values()] == [{"/var/lib/etcd": "/"}, {"/var/lib/containerd": "/"}]
     assert accepted_spec(state).dump() == state.accepted

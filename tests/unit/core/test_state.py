@@ -111,7 +111,7 @@ ALWAYS_STORED = {
     "RestoreRecord": 8,
     "RotationRecord": 3,
     "Setback": 5,
-    "StateRecord": 42,
+    "StateRecord": 41,
     "Treatment": 6,
     "UnlistedLoss": 1,
 }

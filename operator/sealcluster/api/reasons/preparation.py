@@ -41,8 +41,9 @@ PREPARATION: Mapping[Reason, Entry] = {
     Reason.AWAITING_REMOVAL_APPROVAL: for_cluster(
         C.STALLED,
         TERMINAL,
-        "The spec no longer has some hosts, or gives them other names or roles, and spec.rollout.removalApproval or the chart's operator.removalApproval asks "
-        "for an approval of that. No part of the edit is carried out. A Kustomize patch or Helm values may have replaced the whole list.",
+        "The spec no longer has some hosts, or gives them other names or roles, and that needs an approval: by default if the removal is large, "
+        "otherwise as spec.rollout.removalApproval or the chart's operator.removalApproval says. "
+        "No part of the edit is carried out. A Kustomize patch or Helm values may have replaced the whole list.",
         "If the hosts are to stay, put their entries in spec.hosts back. To have them drained and reset, run the command in the message.",
     ),
     Reason.HOST_IN_MAINTENANCE: for_cluster(

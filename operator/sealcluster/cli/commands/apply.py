@@ -24,7 +24,6 @@ from sealcluster.cli.options import (
     refuse_options,
     warn_of_options,
 )
-from sealcluster.cli.state import handover
 
 
 def apply(
@@ -57,9 +56,7 @@ def apply(
     manifests = read_manifests(file)
     refuse_other_cluster(manifests, name)
     manager = recorded_manager(context, manifests.cluster.name)
-    records = manager.records
-    by_run = records.is_made_by_run() and handover.load(records.directory) is None
-    before, now = records.applied_if_readable(), context.environment.now()
-    cluster = confirm_removals(manifests.cluster, before, manager.state(), wait.lost_hosts, yes=yes, now=now, by_run=by_run)
+    before, now = manager.records.applied_if_readable(), context.environment.now()
+    cluster = confirm_removals(manifests.cluster, before, manager.state(), wait.lost_hosts, yes=yes, now=now)
     request = Request(cluster, manifests.referenced, login, registries)
     manager.apply("apply", request, wait, output.format, data=acknowledge_data or ())

@@ -7,18 +7,15 @@ from collections.abc import Mapping
 
 import typer
 
-from sealcluster.api import APPROVE_REMOVAL_ANNOTATION, InvalidSealCluster, RemovalApproval, RemovalStatus, SealCluster, SealClusterSpec
-from sealcluster.api.lifecycle import Approval
-from sealcluster.api.removals import removal_approval
+from sealcluster.api import APPROVE_REMOVAL_ANNOTATION, InvalidSealCluster, RemovalStatus, SealCluster
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.session import annotated, desired_of
 from sealcluster.core.errors import invalid_spec
 from sealcluster.core.host_view import HostView
 from sealcluster.core.state import StateRecord
 from sealcluster.rules.add_ons.single_network import refused_networks
-from sealcluster.rules.records.running_spec import accepted_spec
 from sealcluster.rules.removal.removal_approval import describe_removal, refused_removals, unapproved_removal
-from sealcluster.rules.self_managed.self_management import operator_entry, own_removal_approval
+from sealcluster.rules.self_managed.self_management import own_removal_approval
 
 
 def confirm_removals(
@@ -29,13 +26,11 @@ def confirm_removals(
     *,
     yes: bool,
     now: float = 0.0,
-    by_run: bool = False,
 ) -> SealCluster:
     """Returns the SealCluster, with the approval of its removal if that needs one. Raises TerminalError if the user declines.
 
     Raises InvalidSealCluster if the records refuse the removal of a host, or the replacement of the pod network.
-    Without a terminal it only names the hosts, so that scripts go on, unless the spec asks for an approval.
-    `by_run`: `run` has written `before`, and no operator has the cluster.
+    Without a terminal it only names the hosts, so that scripts go on, unless the removal needs an approval.
     """
     if state is not None and (errors := refused_removals(state, cluster.spec, desired_of(cluster, lost).annotations, state.inventory)):
         raise InvalidSealCluster(errors)
@@ -60,26 +55,10 @@ def confirm_removals(
     removal = _unapproved(cluster, before, state, lost, now)
     if removal is None:
         return cluster
-    if by_run and _has_only_default_guard(accepted_spec(state), cluster.spec):
-        print_message(
-            f"warning: {describe_removal(removal)}, and this large removal goes ahead because the manifest asks for no approval",
-            "to have such an edit wait for --yes, set spec.rollout.removalApproval to Large in the manifest",
-        )
-        return with_removal_approved(cluster, before, state)
     raise invalid_spec(
-        f"changing {cluster.name}: {describe_removal(removal)}, which needs an approval (spec.rollout.removalApproval)",
+        f"changing {cluster.name}: {describe_removal(removal)}, which needs an approval",
         "put the entries of spec.hosts back, or approve the removal with --yes",
     )
-
-
-def _has_only_default_guard(accepted: SealClusterSpec | None, spec: SealClusterSpec) -> bool:
-    """Returns True if nothing asks for the approval but the value that `run` sets by itself, which scripts for 0.1.0 do not expect."""
-    if accepted is None or operator_entry(accepted) is not None or operator_entry(spec) is not None:
-        return False
-    rollout = accepted.rollout
-    is_default = (rollout.removal_approval, rollout.removal_period, rollout.approval) == (RemovalApproval.LARGE, None, Approval.AUTOMATIC)
-    asks_itself = removal_approval(spec) is not RemovalApproval.NEVER or spec.rollout.removal_period is not None
-    return is_default and not asks_itself
 
 
 def with_removal_approved(cluster: SealCluster, before: SealCluster | None, state: StateRecord | None) -> SealCluster:

@@ -119,8 +119,6 @@ class StateRecord(Record):
     safeguards: bool = False
     """True if control-plane hosts take a first snapshot at once, and get `rules.etcd.safeguards` from commands. Recorded like `hardened`. Other
     clusters get it with `sealcluster snapshots --schedule`."""
-    guards_volumes: bool = False
-    """True if `spec.rollout.localVolumes` is Acknowledge by default. Recorded like `hardened`."""
     protects_hosts: StoredIfSet[bool] = False
     """True if kubelets reserve memory and CPU and delay a shutdown by default (`render.kubeadm.protection`). Recorded like `hardened`."""
     registry_tls: StoredIfSet[str] = ""

@@ -62,7 +62,6 @@ FLAGS = {
     "balanced": Flag(recovered=lambda traces: traces.marked),
     "redundant": Flag(created=lambda view: view.redundant, recovered=lambda traces: traces.marked or traces.ran(COPY_JOB)),
     "safeguards": Flag(recovered=lambda traces: traces.marked or traces.ran(SAFEGUARDS_JOB)),
-    "guards_volumes": Flag(kept_by_rebuild=True, recovered=lambda traces: traces.marked),
     "protects_hosts": Flag(kept_by_rebuild=True, recovered=lambda traces: traces.marked),
     "keeps_images": Flag(kept_by_rebuild=True, recovered=lambda traces: traces.ran(KEEP_JOB)),
     # Without a worker, nothing tells. The warning of a cluster without backups then names the field.

@@ -103,7 +103,7 @@ def _with_removal_counted(view: ClusterView, state: StateRecord, host: HostView)
         machine: removed for machine, removed in state.removed_machines.items() if view.now - removed.time < period or machine in unjoined
     }
     leaves_for_an_edit = host.spec is None or host.is_control_plane != host.was_control_plane
-    counts = period > 0 and leaves_for_an_edit and not acknowledged_lost(view, host)
+    counts = leaves_for_an_edit and not acknowledged_lost(view, host)
     comes_back = makes_room(view, host) and not out_of_reach(host)
     if (counts or comes_back) and host.entry is not None:
         recent[host.entry.machine_id] = RemovedMachine(view.now, host.was_control_plane)

@@ -66,7 +66,7 @@ def _pinned_pods(view: ClusterView, host: HostView) -> list[str]:
 def missing_acknowledgement(view: ClusterView, host: HostView, phase: str) -> Problem | None:
     """Return the problem of a host whose removal may not begin before a person has acknowledged its data, or None."""
     stranded = stranded_volumes(view, host)
-    if not stranded or not _requires_acknowledgement(view):
+    if not stranded or view.spec.rollout.local_volumes is LocalVolumePolicy.WARN:
         return None
     acknowledgements = open_acknowledgements(view.state, view.annotations, ACKNOWLEDGE_DATA_ANNOTATION)
     if any(_host_of(text) == host.name for text in acknowledgements):
@@ -157,14 +157,6 @@ def _describe_departure(view: ClusterView, host: HostView) -> str:
         if other.spec is not None and other.facts is not None and other.facts.machine_id == machine_id:
             return f"is renamed to {other.name}"
     return "is removed"
-
-
-def _requires_acknowledgement(view: ClusterView) -> bool:
-    """Return True if a person must acknowledge data that a host leaves behind. The spec overrides the state record."""
-    policy = view.spec.rollout.local_volumes
-    if policy is None:
-        return view.state.guards_volumes
-    return policy is LocalVolumePolicy.ACKNOWLEDGE
 
 
 def _host_of(acknowledgement: str) -> str:

@@ -115,8 +115,6 @@ def _earlier_removals(state: StateRecord, before: SealClusterSpec, spec: SealClu
     listed = {(host.name, host.is_control_plane) for host in (*before.hosts, *spec.hosts)}
     roles = ((entry, "control-plane" in entry.roles) for entry in state.inventory.values())
     under_way = {entry.machine_id: control_plane for entry, control_plane in roles if (entry.name, control_plane) not in listed}
-    if not period:
-        return under_way
     recent = {machine: removed.control_plane for machine, removed in state.removed_machines.items() if now - removed.time < period}
     return recent | under_way
 

@@ -36,15 +36,14 @@ async def toggle_worker_role(admin: Administrator) -> None:
 
 
 async def guard_removals(admin: Administrator) -> None:
-    """Make every removal of a host wait for a person from now on."""
+    """Make every removal of a host wait for a person from now on, who approves it only at the end, by the remedy."""
+    admin.sim.approves_removals = False
     admin.spec["rollout"]["removalApproval"] = "Always"
     admin.apply()
 
 
 async def remove_in_small_edits(admin: Administrator) -> None:
-    """Let the removals of a day add up, and take two hosts out of the spec, one after the other."""
-    admin.spec["rollout"].setdefault("removalApproval", "Large")
-    admin.spec["rollout"]["removalPeriod"] = "24h"
+    """Take two hosts out of the spec, one after the other, so that their removals add up."""
     await remove_host(admin)
     await admin.wait(60)
     await remove_host(admin)
@@ -58,7 +57,9 @@ async def shorten_hosts(admin: Administrator) -> None:
 
     whole = admin.hosts
     staying = {host["name"] for host in whole} & at_work()
-    admin.spec["hosts"] = [dict(next(host for host in whole if "control-plane" in host["roles"]))]
+    first = next(host for host in whole if "control-plane" in host["roles"])
+    admin.spec["hosts"] = [{**first, "roles": ["control-plane"], "taints": None}]
+    approves_otherwise, admin.sim.approves_removals = admin.sim.approves_removals, False
     admin.apply()
     await admin.wait(5)
     await admin.rng.choice((records.replay_annotations, records.old_records, records.replace_pod))(admin)
@@ -67,6 +68,8 @@ async def shorten_hosts(admin: Administrator) -> None:
     assert not left, f"{sorted(left)} left without an approval"
     admin.spec["hosts"] = whole
     admin.apply()
+    await admin.wait(0)
+    admin.sim.approves_removals = approves_otherwise
 
 
 async def maintenance(admin: Administrator) -> None:

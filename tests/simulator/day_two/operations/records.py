@@ -35,5 +35,6 @@ async def old_records(admin: Administrator) -> None:
     management.state = replace(StateRecord.loads(state), from_backup=admin.rng.random() < 0.5).dumps()
     management.version += 1
     admin.outcomes.forget_beginnings()
+    admin.model.removals.forget_resets()
     admin.power.records_replaced()
     await admin.wait(20)

@@ -10,7 +10,7 @@ from sealcluster.rules.records.creation_flags import FLAGS, Traces, with_flags_o
 from tables import table
 from unit.core.views import CLUSTER_ID, facts, journal, view
 
-MARKED = {"balanced", "redundant", "safeguards", "guards_volumes", "protects_hosts"}
+MARKED = {"balanced", "redundant", "safeguards", "protects_hosts"}
 CREATED = {*MARKED, "keeps_images", "ecdsa_keys", "backs_up"}
 
 

@@ -40,7 +40,7 @@ GONE = [unreachable("w1"), given_up("w1")]
 CLEANED = facts("w1", owner=None)
 LEFT = facts("w1", leftovers=("/etc/kubernetes",))
 UNRECORDED = entry("w1", leaving=True)
-PERIOD = spec(rollout={"removalApproval": "Large", "removalPeriod": "1h"})
+PERIOD = spec(rollout={"removalPeriod": "1h"})
 
 
 @table(
@@ -92,14 +92,14 @@ def earlier(seconds):
 @table(
     "changes, machines",
     {
-        "no period": (removed("w1"), []),
+        "the default period": (removed("w1"), ["id-w1"]),
         "a period": ([PERIOD, removed("w1")], ["id-w1"]),
         "lost": ([PERIOD, removed("w1"), GONE], []),
         "it joins again": (renamed("w1", "w2"), ["id-w1"]),
         "another machine does": ([UNRECORDED, GONE], []),
         "an earlier one in the period": ([PERIOD, earlier(3599)], ["id-w2"]),
         "one before it": ([PERIOD, earlier(3600)], []),
-        "one that is not back yet": ([earlier(3600), unclaimed("w2")], ["id-w2"]),
+        "one that is not back yet": ([PERIOD, earlier(3600), unclaimed("w2")], ["id-w2"]),
     },
 )
 def test_which_machines_the_record_remembers_after_a_removal(changes, machines):

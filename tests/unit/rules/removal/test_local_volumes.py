@@ -50,8 +50,8 @@ LEAVES, HELD = removed("w1"), Says("w1 is removed", "the PVC shop/data;", "ackno
         "that Node is gone": ([LEAVES, volume(hosts=("w1", "other"))], HELD),
         "it has many PVCs": ([LEAVES, claims(5)], Says("the PVCs shop/data-00", "2 more")),
         "the spec asks only for a warning": ([LEAVES, s.spec(rollout={"localVolumes": "Warn"})], None),
-        "the cluster is older than the guard": ([LEAVES, s.state(guards_volumes=False)], None),
-        "its spec asks for the guard": ([LEAVES, s.state(guards_volumes=False), s.spec(rollout={"localVolumes": "Acknowledge"})], HELD),
+        "the cluster is adopted": ([LEAVES, s.state(adopted=True)], HELD),
+        "its spec asks for the guard": ([LEAVES, s.spec(rollout={"localVolumes": "Acknowledge"})], HELD),
         "it is acknowledged": ([LEAVES, annotated(ACKNOWLEDGE, "w2, w1@today")], None),
         "another host is": ([LEAVES, annotated(ACKNOWLEDGE, "w2")], Says("=w2,w1.")),
         "only a disk of it is": ([LEAVES, annotated(ACKNOWLEDGE, "disk/w1@1")], Says(",w1.")),
@@ -59,7 +59,7 @@ LEAVES, HELD = removed("w1"), Says("w1 is removed", "the PVC shop/data;", "ackno
     },
 )
 def test_a_host_with_the_only_copy_leaves_once_that_is_acknowledged(changes, said):
-    assert words(rules.missing_acknowledgement(*on("w1", volume(), s.state(guards_volumes=True), changes), "phase")) == said
+    assert words(rules.missing_acknowledgement(*on("w1", volume(), changes), "phase")) == said
 
 
 def test_a_removal_spends_only_the_acknowledgements_of_its_host():

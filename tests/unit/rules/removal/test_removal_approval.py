@@ -46,7 +46,7 @@ def renamed(name, new):
 
 
 def edited(*edits):
-    view = cluster(sized(3, 7), policy("Large"), accepted, edits)
+    view = cluster(sized(3, 7), accepted, edits)
     return view, [name for name, each in view.hosts.items() if each.error]
 
 
@@ -59,7 +59,8 @@ def lost(names):
     return [unreachable(names), given_up(names)]
 
 
-FOR_A_DAY = policy("Large", "24h")
+FOR_AN_HOUR = policy(None, "1h")
+ONLY_W1 = [unclaimed(f"w{number}") for number in range(2, 8)]
 
 
 @table(
@@ -72,7 +73,6 @@ FOR_A_DAY = policy("Large", "24h")
         "one of its hosts becomes a worker": (host_spec("m3", roles=["worker"]), "m3"),
         "one of its hosts is replaced": (renamed("m3", "m4"), None),
         "the next one while that is under way": ([renamed("m3", "m4"), accepted, renamed("m2", "m5")], "m2"),
-        "the same within a period": ([FOR_A_DAY, renamed("m3", "m4"), accepted, renamed("m2", "m5")], "m2"),
         "the successor is dropped": ([renamed("m3", "m4"), removed("w1"), accepted, removed("m4")], "m3"),
         "the same once its removal has begun": ([renamed("m3", "m4"), accepted, entry("m3", leaving=True), removed("m4")], None),
         "the cluster does not exist yet": ([NOT_CREATED, removed("m3")], None),
@@ -86,12 +86,18 @@ FOR_A_DAY = policy("Large", "24h")
         "another machine was acknowledged": ([lost("m3"), entry("m3", machine_id="new"), removed("m3")], "m3"),
         "one of two is lost": ([lost("w1"), removed("w1 w2")], None),
         "another worker is still leaving": ([removed("w1"), accepted, removed("w2")], "w2"),
-        "another one has left within the period": ([FOR_A_DAY, reset(), unclaimed("w7"), removed("w1")], "w1"),
-        "with it they are only a quarter": ([FOR_A_DAY, reset(), removed("w1")], None),
-        "another one was reset, and is back": ([FOR_A_DAY, reset("id-w2"), removed("w1")], "w1"),
-        "that was a period ago": ([FOR_A_DAY, reset("id-w2", DAY), removed("w1")], None),
-        "that was this very machine": ([FOR_A_DAY, reset("id-w1"), removed("w1")], None),
-        "a second control-plane host within the period": ([FOR_A_DAY, reset(control_plane=True), renamed("m3", "m4")], "m3"),
+        "another one has left within the period": ([reset(), unclaimed("w7"), removed("w1")], "w1"),
+        "with it they are only a quarter": ([reset(), removed("w1")], None),
+        "another one was reset, and is back": ([reset("id-w2"), removed("w1")], "w1"),
+        "that was a period ago": ([reset("id-w2", DAY), removed("w1")], None),
+        "the spec has a shorter period": ([FOR_AN_HOUR, accepted, reset("id-w2"), removed("w1")], None),
+        "the same edit shortens the period": ([FOR_AN_HOUR, reset("id-w2"), removed("w1")], "w1"),
+        "the other workers were never claimed": ([ONLY_W1, removed("w1")], "w1"),
+        "the only worker is renamed": ([ONLY_W1, renamed("w1", "w9")], "w1"),
+        "the only worker is lost": ([ONLY_W1, lost("w1"), removed("w1")], None),
+        "the only other worker is lost": ([ONLY_W1[1:], lost("w2"), removed("w1 w2")], "w1 w2"),
+        "that was this very machine": ([reset("id-w1"), removed("w1")], None),
+        "a second control-plane host within the period": ([reset(control_plane=True), renamed("m3", "m4")], "m3"),
     },
 )
 def test_which_edit_waits_for_an_approval(edits, names):
