@@ -81,9 +81,10 @@ def test_a_cluster_reaches_its_spec_despite_random_faults(managed):
 
 
 def _write_until(env, register, seconds):
-    """Write numbers until the cluster is ready."""
+    """Write numbers until the cluster is ready, and approve the removals that wait."""
     deadline = time.monotonic() + seconds
     while not env.is_ready():
+        env.approve_waiting_removal()
         if not register.write():
             env.cluster()  # the control-plane host behind this kubeconfig may have been removed
         assert time.monotonic() < deadline, env.diagnosis()

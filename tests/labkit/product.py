@@ -96,10 +96,10 @@ class Site:
     def apply(
         self, document: Mapping[str, Any], *others: Mapping[str, Any], check: bool = True, timeout: float = 600
     ) -> subprocess.CompletedProcess[str]:
-        """Runs `sealcluster apply` for a SealCluster and other documents."""
+        """Runs `sealcluster apply` for a SealCluster and other documents, and approves its removals."""
         file = self.folder / "cluster.yaml"
         file.write_text(yaml.safe_dump_all([dict(document), *map(dict, others)], sort_keys=False))
-        return self.cli("apply", "-f", str(file), *self.flags(), check=check, timeout=timeout)
+        return self.cli("apply", "-f", str(file), "--yes", *self.flags(), check=check, timeout=timeout)
 
     def flags(self) -> list[str]:
         """Returns the flags that every command needs in this lab."""
@@ -124,6 +124,19 @@ class Managed:
     def apply(self, document: Mapping[str, Any]) -> None:
         """Runs `kubectl apply`."""
         self.kubectl("apply", "-f", "-", input=json.dumps(document))
+
+    def approve_removal(self, name: str = "ha") -> None:
+        """Waits until the status asks for the approval of the newest edit's removal, and gives it."""
+        self.told("a removal that waits", lambda: self.approve_waiting_removal(name), 180, name)
+
+    def approve_waiting_removal(self, name: str = "ha") -> bool:
+        """Approves the removal that the status of the newest edit names. Returns False if it names none."""
+        seen = self.get(name)
+        status = seen.get("status", {})
+        if status.get("observedGeneration") != seen["metadata"]["generation"] or "removal" not in status:
+            return False
+        self.kubectl("annotate", "--overwrite", "sealcluster", name, f"sealcluster.io/approve-removal={status['removal']['digest']}")
+        return True
 
     def get(self, name: str = "ha") -> dict[str, Any]:
         """Returns the SealCluster, and checks the invariants of its status. Tests wait with it, and kubectl takes ten times the CPU."""

@@ -16,7 +16,6 @@ spec:
   ssh:
     credentialsSecretRef: {name: hosts-ssh}
     hostKeys: {knownHostsSecretRef: {name: hosts-ssh, key: known_hosts}}
-  rollout: {removalApproval: Large, removalPeriod: 24h}
   hosts:
   - {name: demo-m1, address: 192.0.2.11, roles: [control-plane]}
   - {name: demo-m2, address: 192.0.2.12, roles: [control-plane]}

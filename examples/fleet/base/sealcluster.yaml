@@ -19,7 +19,4 @@ spec:
   - {name: m1, address: 192.0.2.11, roles: [control-plane]}
   - {name: w1, address: 192.0.2.21, roles: [worker]}
   - {name: w2, address: 192.0.2.22, roles: [worker]}
-  rollout:
-    removalApproval: Large
-    removalPeriod: 24h
   deletionPolicy: Retain

@@ -32,6 +32,7 @@ def test_the_first_master_and_registry_is_powered_off_and_replaced(limit, manage
     # a removal that would lose the quorum is refused with its numbers, and the edit can be taken back
     fault.power_off(lab, machines["m2"])
     here.apply(here.site.document(["m2", "m3"]))
+    here.approve_removal()
     message_with(here, "removing etcd member m1 would leave 1 healthy of 2 members, 2 are needed for quorum", 150)
     before = journal(machines["m1"])
     here.apply(trio)
@@ -52,6 +53,7 @@ def test_the_first_master_and_registry_is_powered_off_and_replaced(limit, manage
     assert here.condition("Available")["status"] == "True"
 
     here.apply(here.site.document(["m2", "m3", "m4"]))
+    here.approve_removal()
     stalled = here.stalled("LostHostNeedsAcknowledgement", seconds=150)
     assert f"{ACKNOWLEDGE}=m1={lost.machine_id}" in stalled["message"]
     here.plane.kubectl("annotate", "sealcluster", "ha", f"{ACKNOWLEDGE}=m1={lost.machine_id}")

@@ -61,6 +61,7 @@ def test_a_replica_is_ready_while_one_edit_replaces_both_workers(here):
 
     with client, ready_replicas(cluster) as counts:
         here.apply(replaced)
+        here.approve_removal()
         for name in NEW:
             here.host_says(name, "AuthenticationFailed")
         here.told("the old workers to wait", lambda: all(waits().get(name) == "m4 to join" for name in OLD), 60)
@@ -91,6 +92,7 @@ def test_a_blocked_drain_names_the_budget_and_goes_on_without_it(here):
     here.apply(here.site.document(["m1"], [kept]))
 
     def named():
+        here.approve_waiting_removal()  # it adds up with the replacements, if their test has run
         return next((c["message"] for c in here.get()["status"]["conditions"] if "DrainBlocked" in c["reason"]), None)
 
     message = wait_for("DrainBlocked", named, 150)

@@ -52,6 +52,7 @@ def test_workers_and_masters_come_and_go_under_load(managed, tmp_path):
 
         masters[:] = [machines["m1"].address]
         here.apply(here.site.document(["m1"], ["m4", "m5"]))
+        here.approve_removal()
         here.ready()
         assert cluster.ready_nodes() == {"m1", "m4", "m5"}
         assert [m["name"] for m in cluster.etcd_members(here.site, "m1")] == ["m1"]

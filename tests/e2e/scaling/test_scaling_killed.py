@@ -26,6 +26,7 @@ def test_scaling_and_deletion_survive_an_operator_that_is_killed_ten_times_each(
 
     with Killer(here.operator, times=10, seed=1) as up:
         here.apply(here.site.document(["m1", "m2", "m3"]))
+        here.approve_removal()
     here.ready()
     assert up.kills == 10
     assert cluster.ready_nodes() == {"m1", "m2", "m3"}
@@ -33,6 +34,7 @@ def test_scaling_and_deletion_survive_an_operator_that_is_killed_ten_times_each(
 
     with Killer(here.operator, times=10, seed=2) as down:
         here.apply(here.site.document(["m2"], ["m4"]))
+        here.approve_removal()
     here.ready()
     assert down.kills == 10
     cluster = here.cluster()
