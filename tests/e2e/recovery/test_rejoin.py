@@ -106,6 +106,7 @@ def test_the_first_host_takes_snapshots_and_waits_for_its_disk_after_its_rejoin(
 def test_a_worker_that_has_joined_again_is_removed_without_leftovers(here):
     run(here, WORKER, "rm -f /etc/kubernetes/mine /etc/kubernetes/pki/mine.crt /var/lib/kubelet/mine")
     here.apply(here.site.document(CONTROL_PLANE))
+    here.approve_removal()
     here.told("the worker's release", lambda: not here.host(WORKER), 240)
     left = f"{OURS}/before-rejoin.* /etc/kubernetes-mounts /usr/bin/kubernetes-wait-for-mounts /var/lib/containerd/io.containerd.*"
     assert run(here, WORKER, f"ls -d {left}", check=False) == ""

@@ -112,7 +112,7 @@ def test_the_output_of_status_can_be_edited_and_applied(cli):
     before = cli("plan", "-f", str(file))
     assert "default-w1" in before.out
     assert "it was removed from the spec" in before.out
-    assert cli("apply", "-f", str(file)).code == 0
+    assert cli("apply", "-f", str(file), "--yes").code == 0
     status = json.loads(cli("status", "-o", "json").out)
     assert (status["metadata"]["generation"], status["status"]["nodes"]["desired"]) == (2, 1)
     assert cli.environment.model.machine("b").leftovers() == ()

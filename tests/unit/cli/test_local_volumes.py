@@ -23,14 +23,14 @@ def test_the_option_lets_only_its_host_leave_and_works_for_a_later_host_of_that_
     file = cli.folder / "without.json"
     file.write_text(json.dumps(manifest))
 
-    held = cli("apply", "-f", str(file), "--acknowledge-data", "w1")
+    held = cli("apply", "-f", str(file), "--yes", "--acknowledge-data", "w1")
     assert held.code == 3
     assert "--acknowledge-data w1: default has no such host" in held.err
     assert "sealcluster retry default --acknowledge-data default-w1" in held.err
     assert machines["b"].owner is not None
     assert cli("retry", "--acknowledge-data", "default-w1").code == 0
     assert cli.run(nodes="10.0.0.12").code == 0
-    assert cli("apply", "-f", str(file), "--acknowledge-data", "default-w1").code == 0
+    assert cli("apply", "-f", str(file), "--yes", "--acknowledge-data", "default-w1").code == 0
     assert machines["b"].owner is None
 
 

@@ -283,7 +283,7 @@ def test_a_handover_that_is_refused_leaves_the_records_in_the_cluster(own, monke
 
 
 def test_a_host_that_the_request_lists_is_not_removed_by_an_edit_in_the_cluster(own):
-    assert own.cli("run", "--nodes", "10.0.0.12").code == 0
+    assert own.cli("run", "--nodes", "10.0.0.11,10.0.0.12").code == 0  # with pods on the first host, the edit needs no approval
     assert own.cli("take-back").code == 0
     own.patch([{"op": "remove", "path": "/spec/hosts/1"}])
     file, before = manifest_file(own), own.local_spec()
