@@ -2016,8 +2016,7 @@ spec:
                   localVolumes:
                     description: 'What happens before a host is removed, renamed or given another role while it holds the
                       only copy of a PVC''s data. Acknowledge: it waits for an annotation that names the host; the status
-                      has the command. Warn: it begins at once. Default: Acknowledge, but Warn in adopted clusters and in
-                      those that were created before this field existed.'
+                      has the command. Warn: it begins at once. Default: Acknowledge.'
                     enum:
                     - Acknowledge
                     - Warn
@@ -2071,10 +2070,10 @@ spec:
                     default: Automatic
                   removalApproval:
                     description: 'Which edits of spec.hosts wait until a person approves them with an annotation; the status
-                      has the command. Large: those that shrink the control plane, replace several of its hosts, keep none
-                      of several hosts, or remove more than one worker and more than a quarter of them. Always: those that
-                      remove any host. A new name or role removes a host too. Default: Large if approval is Manual, else Never.
-                      The operator''s settings may be stricter.'
+                      has the command. Large: those that shrink the control plane, replace several of its hosts, remove more
+                      than one worker and more than a quarter of them, or remove a host and keep none that takes ordinary
+                      pods. Always: those that remove any host. A new name or role removes a host too. A laxer value counts
+                      only for later edits, and the operator''s settings may be stricter. Default: Large.'
                     enum:
                     - Never
                     - Large
@@ -2085,8 +2084,7 @@ spec:
                     type: string
                     description: 'With removalApproval Large, the machines that were removed within this period count together
                       with those that an edit removes, so that several small edits cannot add up to a large removal. Default:
-                      only workers that are still being removed count. Numbers with units, such as 1h30m: y (365 days), w,
-                      d, h, m (minutes) or s.'
+                      24h. Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s.'
                     x-kubernetes-validations:
                     - rule: self.matches("^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$")
                       message: 'must be a duration such as 90s, 1h30m or 10y: whole numbers with y, w, d, h, m or s, more
