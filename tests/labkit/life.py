@@ -78,7 +78,9 @@ class Life(SelfManaged):
     def apply(self, documents: list[dict[str, Any]], code: int = 0) -> str:
         """Writes the manifest, applies it, and checks the exit code. Returns the progress that the command has shown."""
         self.write(documents)
-        return self.command("apply", "-f", str(self.manifest), "--yes", "--key", str(self.site.key), "--mirror", self.source, code=code).stderr
+        return self.command(
+            "apply", "-f", str(self.manifest), "--yes", "--key", str(self.site.key), "--mirror", self.source, code=code
+        ).stderr
 
     def edit(self, *entries: dict[str, Any], without: str = "", **fields: Any) -> str:
         """Adds or replaces entries of spec.images, deletes the entry `without`, sets fields of the spec, and applies the manifest."""

@@ -112,8 +112,8 @@ class Removals:
             yield "no other Node takes ordinary pods"
 
     def _working_control_plane(self, kube: ModelKube) -> set[str]:
-        machines = {node.name: self._model.machine(node.machine) for node in kube.nodes.values() if node.control_plane}
-        return {name for name, machine in machines.items() if machine.powered and machine.owner is not None}
+        machines = {node.name: self._model.machines.get(node.machine) for node in kube.nodes.values() if node.control_plane}
+        return {name for name, machine in machines.items() if machine is not None and machine.powered and machine.owner is not None}
 
     def _claims_only_on(self, kube: ModelKube, name: str) -> Iterator[str]:
         for volume in ObjectApi(self._model, kube).select("v1", "PersistentVolume"):

@@ -148,7 +148,7 @@ def test_a_host_with_data_leaves_once_the_command_acknowledges_it(lone):
     lone.run(claim())
     lone.patch([{"op": "remove", "path": "/spec/hosts/1"}])
     lone.until("Stalled")
-    lone.annotate("sealcluster.io/approve-removal", lone.body["status"]["removal"]["digest"])
+    lone.annotate("approve-removal", lone.body["status"]["removal"]["digest"])
     held = lone.cli("retry")
     assert (held.code, "acknowledge-data=w" in held.err) == (3, True), held.err
     succeeds(lone.cli("retry", "--acknowledge-data", "w"))
