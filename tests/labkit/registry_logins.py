@@ -2,16 +2,19 @@
 
 import base64
 import http.client
+import os
 import re
 import select
 import socket
 import ssl
+import subprocess
 import threading
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 
 from sealab.command import run
 from sealab.machines import Lab, Machine
+from sealab.machines.ssh import ssh_environment
 
 PUSH_PORT, PULL_PORT = 5000, 5003
 PLACES = "/etc /root /tmp /var/log /var/lib/sealcluster /var/lib/sealos /var/lib/kubelet /run/systemd"
@@ -39,13 +42,30 @@ def basic(login: str) -> str:
     return base64.b64encode(login.encode()).decode()
 
 
+@contextmanager
+def _tunnel(machine: Machine, port: int) -> Iterator[socket.socket]:
+    """Connects to a port of the machine's loopback through its SSH server."""
+    command = ["ssh", *machine.ssh_options, "-W", f"127.0.0.1:{port}", machine.address]
+    ours, theirs = socket.socketpair()
+    with theirs:
+        process = subprocess.Popen(command, stdin=theirs, stdout=theirs, env=os.environ | ssh_environment(machine.layout, machine.record))
+    with process, ours:
+        try:
+            ours.settimeout(30)
+            yield ours
+        finally:
+            process.kill()
+
+
 def ask(registry: Machine, port: int, login: str, method: str, path: str, body: bytes = b"", kind: str = "") -> http.client.HTTPResponse:
-    """Sends one request to a registry on this machine."""
+    """Sends one request to a registry on this machine. That for pushes is reached through SSH."""
     connection = http.client.HTTPConnection(registry.address, port, timeout=30)
     if port == PULL_PORT:
         context = ssl.create_default_context(cafile=registry.rootfs / "etc/cluster-registry/ca.crt")
         connection.sock = context.wrap_socket(socket.create_connection((registry.address, port), 30), server_hostname="sealos.hub")
-    with closing(connection):
+    with ExitStack() as stack, closing(connection):
+        if port == PUSH_PORT:
+            connection.sock = stack.enter_context(_tunnel(registry, port))
         connection.request(
             method, path, body, {"Authorization": f"Basic {basic(login)}", "Content-Type": kind or "application/octet-stream"}
         )

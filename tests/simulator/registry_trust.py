@@ -1,10 +1,11 @@
-"""The judge of the cluster's registry: no worker can push, and no change of keys or logins refuses a pull."""
+"""The judge of the cluster's registry: no worker can push, no password travels in clear text unasked, and no change of keys or logins refuses a pull."""
 
 from __future__ import annotations
 
 import base64
 from collections.abc import Iterator
 
+from sealcluster.api.network import Push
 from sealcluster.core import paths
 from sealcluster.rules.registry.registry_access import registry_warnings
 from sealcluster.status.report import Report
@@ -29,7 +30,10 @@ def broken_trust(sim: Simulation, report: Report) -> Iterator[str]:
     is_unusable = port in sim.model.network.closed_ports or any(port in machine.hardware.busy_ports for machine, _ in owned)
     if is_unusable and any("pullPort" in warning for warning in registry_warnings(report.view)):
         return
+    is_open = report.view.spec.registry.push is Push.OPEN
     for machine, name in owned:
+        if machine.units.active("registry") and listens(machine, machine.registry.port) != is_open:
+            yield f"the registry on {name} {'refuses' if is_open else 'takes'} passwords from other machines over plain HTTP"
         if not roles[name]:
             yield from (f"the worker {name} can push with {place}" for place in writing_logins(machine, report.view.registry_password))
 

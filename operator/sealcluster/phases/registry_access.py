@@ -37,7 +37,7 @@ PORT_TEST = waits.for_time("a test of the registry's pull port")
 class RegistryAccess(Phase):
     """The phase that decides who can pull from the cluster's registry, and who can push to it.
 
-    No host is drained for that: containerd reads its files at each pull, and the registry's port stays open while it restarts.
+    No host is drained for that: containerd reads its files at each pull, and the pull port stays open while its registry restarts.
     """
 
     name = PHASE
@@ -95,7 +95,7 @@ def _operation(view: ClusterView, host: HostView) -> WriteRegistryAccess:
     texts = wanted_texts(view, host)
     has_run_registry = host.last_run(REGISTRY_JOB) is not None
     return WriteRegistryAccess(
-        files=tuple(File(path, text.encode()) for path, text in sorted(texts.items())),
+        files=tuple(File(path, text.encode(), 0o644 if path == paths.REGISTRY_LOCAL else 0o600) for path, text in sorted(texts.items())),
         remove=tuple(sorted(given_paths(host) - texts.keys())),
         root=paths.rootfs(view.name),
         server=view.spec.registry.server,

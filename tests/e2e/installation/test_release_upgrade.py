@@ -73,7 +73,7 @@ def test_an_upgrade_and_a_rollback_leave_clusters_alone(site, tmp_path):
     assert second not in ("", first)
     wait_for("this release to find nothing to do", settled, 120)
     steps, services = on_machine(m2)
-    assert ({step for _, step in steps[len(made[0]) :]} - {"fence"}, services) == (set(), made[1])
+    assert ({step for _, step in steps[len(made[0]) :]} - {"fence", "registry-access"}, services) == (set(), made[1])
 
     kubeconfig = tmp_path / "shop.kubeconfig"
     kubeconfig.write_text(

@@ -38,7 +38,7 @@ def reader_of(made):
 def test_no_password_crosses_the_network_during_the_creation(made):
     with capture(made.here.lab) as frames:
         made.here.apply(made.document, timeout=420)
-        made.worker.exec(f"crictl pull {IMAGE} && curl -s --noproxy '*' -u control:visible http://{made.first.address}:{PUSH_PORT}/v2/")
+        made.worker.exec(f"crictl pull {IMAGE} && curl -s --noproxy '*' -u control:visible http://{made.first.address}:{PULL_PORT}/v2/")
         wait_for("the capture to have the control", lambda: basic("control:visible").encode() in b"".join(frames), 10)
     seen = b"".join(frames)
     logins = (f"admin:{password_of(made)}", reader_of(made))
@@ -62,6 +62,19 @@ def test_hosts_pull_what_the_login_of_the_secret_has_pushed(made):
     manifest = {"schemaVersion": 2, "mediaType": f"{OCI}.manifest.v1+json", "config": config, "layers": []}
     assert ask(*admin, "PUT", "/v2/own/manifests/v1", json.dumps(manifest).encode(), manifest["mediaType"]).status == 201
     made.first.exec("ctr content fetch --hosts-dir /etc/containerd/certs.d sealos.hub:5000/own:v1")
+
+
+def test_other_machines_can_connect_for_a_push_only_while_the_spec_says_so(made):
+    def connects():
+        return made.worker.exec(f"bash -c ': <>/dev/tcp/{made.first.address}/{PUSH_PORT}'", check=False).returncode == 0
+
+    assert not connects()
+    with pulling(made.worker, IMAGE) as results:
+        for registry, expected in (({"push": "Open"}, True), ({}, False)):
+            made.document["spec"]["registry"] = registry
+            made.here.apply(made.document, timeout=120)
+            assert connects() is expected
+    assert [line for line in results if "up to date" not in line] == []
 
 
 def test_pulls_go_to_the_next_host_while_a_registry_keeps_failing(made):

@@ -63,5 +63,5 @@ def test_it_changes_over_without_a_failed_pull(made):
 def test_the_worker_keeps_no_login_that_writes(made):
     assert search(made.worker, f"{made.login.partition(':')[2]}|{re.escape(basic(made.login))}") == b""
     assert not [login for login in logins_on(made.worker) if can_write(made.first, login)]
-    assert can_write(made.first, made.login), "those who push go on as before"
+    assert can_write(made.first, made.login), "the login still pushes, through a tunnel"
     made.worker.exec(f"crictl pull registry.k8s.io/kube-proxy:{KUBERNETES}")

@@ -15,7 +15,7 @@ from sealcluster.rules.registry.registry_access import reason_to_wait_for_regist
 from sim.simulate import cluster, rows, simulate
 from simulator import scenarios
 from simulator.model.images import CNI
-from simulator.model.registry_access import MIRRORS, client_in, refusal
+from simulator.model.registry_access import MIRRORS, client_in, listens, refusal
 from simulator.registry_trust import DOMAIN, refused_pulls, writing_logins
 
 HOSTS = ("m1", "w1", "w2")
@@ -70,6 +70,26 @@ def test_a_cluster_changes_over_when_it_is_asked_and_can_go_back(roles):
         assert not sim.machine(registry).units.active(paths.PULL_UNIT)
 
     simulate(spec(4, roles=roles), scenario)
+
+
+def test_a_running_cluster_takes_pushes_from_other_machines_only_while_the_spec_says_so():
+    async def scenario(sim):
+        await sim.settled()
+        forbid_refusals(sim)
+        first = sim.machine("m1")
+        first.registry.htpasswd += htpasswd("pipeline", "theirs")
+        assert listens(first, 5000)
+        sim.work()
+
+        await sim.apply(spec(6, "m1", "w1"))
+        assert (listens(first, 5000), first.registry.admits("pipeline", "theirs"), takes_pushes(sim, "m1")) == (False, True, True)
+        assert ("w1" in (work := sim.work()), set(work["m1"]) - {"safeguards"}) == (False, {"registry-access"})
+
+        await sim.apply(spec(6, "m1", "m2", "w1"))
+        await sim.apply(spec(4, "m1", "m2", "w1"))
+        assert listens(first, 5000)
+
+    simulate(spec(6, "m1", "w1", registry={"push": "Open"}), scenario)
 
 
 @pytest.mark.parametrize("lacks_curl", [False, True])

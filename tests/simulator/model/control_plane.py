@@ -263,7 +263,8 @@ class ControlPlanes:
         """True if a TCP connection from this machine to that address would be accepted."""
         target = self.network.target(machine, address)
         if target is not None:
-            return port in self.listening(target, now) and not self.network.closes(machine, target, port)
+            listens = port in self.listening(target, now) and not (target.units.active("registry") and target.registry.hides(port))
+            return listens and not self.network.closes(machine, target, port)
         kube = self.of(machine)
         return kube is not None and self._api_at_address(machine, address, port, kube, now)
 

@@ -40,7 +40,7 @@ from simulator.model.etcd_ops import require_equal_voters
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.machine import MANIFESTS, PKI
 from simulator.model.registry import merged_users
-from simulator.model.registry_access import HOSTS_SCRIPT, point_containerd, serve
+from simulator.model.registry_access import HOSTS_SCRIPT, point_containerd, read_push_address, serve
 from simulator.model.restart_ops import RESTARTING, leave
 from simulator.model.shell import bash
 from simulator.model.shutdowns import has_pods_that_could_leave
@@ -146,6 +146,8 @@ async def write_registry_access(run: Execution, op: WriteRegistryAccess) -> None
         if server is None or network.closes(machine, server, int(port)):
             raise Failed(1, f"this host cannot connect to {target}, and pulls without TLS until it can")
     await put_files(run, PutFiles(op.files, op.remove))
+    if op.config:
+        read_push_address(machine)
     if op.config and machine.files.exists(REGISTRY_WRITERS):
         machine.registry.htpasswd = merged_users(machine.files.text(REGISTRY_WRITERS), machine.registry.htpasswd)
     if PULL_UNIT in machine.units.table and not machine.files.exists(REGISTRY_KEY):

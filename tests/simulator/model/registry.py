@@ -145,6 +145,8 @@ class Registry:
     """Path to which the data directory links."""
     htpasswd: str = ""
     port: int = 5000
+    is_local: bool = False
+    """True if the registry that takes pushes was started to listen only on loopback."""
     pull_port: int = 0
     certificates: str = ""
     """The port and the certificates with which the read-only registry was started."""
@@ -152,6 +154,10 @@ class Registry:
     def served(self) -> Tree | None:
         """The tree that the server serves."""
         return self.trees.get(self.tree) if self.tree is not None else None
+
+    def hides(self, port: int) -> bool:
+        """True if connections to this port of the machine's address are refused, also its own."""
+        return self.is_local and port == self.port
 
     def admits(self, username: str, password: str) -> bool:
         """True if basic authentication succeeds. Without a password file, everybody may read."""

@@ -48,9 +48,9 @@ def _tables(text: str) -> dict[str, Any]:
 
 
 def listens(server: Machine, port: int) -> bool:
-    """Tell whether one of the machine's two registries has this port."""
+    """Tell whether one of the machine's two registries has this port at the machine's address."""
     ports = {"registry": server.registry.port, paths.PULL_UNIT: server.registry.pull_port}
-    return any(server.units.active(unit) and port == own for unit, own in ports.items())
+    return not server.registry.hides(port) and any(server.units.active(unit) and port == own for unit, own in ports.items())
 
 
 def refusal(server: Machine, client: Client) -> str:
@@ -71,6 +71,11 @@ def _trusts(authority: str, chain: str) -> bool:
         return False
     subject = x509.load_pem_x509_certificate(authority.encode()).subject
     return any(certificate.issuer == subject for certificate in x509.load_pem_x509_certificates(chain.encode()))
+
+
+def read_push_address(machine: Machine) -> None:
+    """Do what the registry that takes pushes does at its start."""
+    machine.registry.is_local = f"REGISTRY_HTTP_ADDR=127.0.0.1:{machine.registry.port}\n" in machine.files.text(paths.REGISTRY_LOCAL)
 
 
 def serve(run: Execution) -> None:

@@ -17,7 +17,7 @@ from sealcluster.core.facts import Disk
 from sealcluster.core.paths import PULL_UNIT
 from simulator.model import containerd, helm
 from simulator.model.execution import Execution, Failed
-from simulator.model.registry_access import MIRRORS, point_containerd, serve
+from simulator.model.registry_access import MIRRORS, point_containerd, read_push_address, serve
 from simulator.model.shutdowns import order_reboot
 
 BINARIES = ("kubeadm", "kubelet", "kubectl")
@@ -132,6 +132,8 @@ async def _install_registry(run: Execution, words: list[str], env: Mapping[str, 
     if run.machine.registry.tree is None:
         raise Failed(1, "registry: no data directory")
     run.machine.units.install("registry")
+    if not run.machine.units.active("registry"):
+        read_push_address(run.machine)
     run.machine.units.start("registry", run.now)
     if "tls" in words:
         run.machine.units.install(PULL_UNIT)

@@ -120,7 +120,7 @@ class WriteRegistries(PutFiles):
 
 @operation(script="op_write_registry_access", repeatable=True, secrets={}, unit="registry-pull", destroys=None)
 class WriteRegistryAccess(Op):
-    """Write and remove a host's keys and logins of the cluster's registry. What the image has installed uses them at once."""
+    """Write and remove a host's keys and logins of the cluster's registry, and its address for pushes. They take effect at once."""
 
     files: tuple[File, ...]
     remove: tuple[str, ...]

@@ -42,7 +42,7 @@ PASSWORD_STAYS = (
 
 
 def wanted_texts(view: ClusterView, host: HostView) -> dict[str, str]:
-    """Return the files that the host must have in `paths.REGISTRY_ACCESS`, by path."""
+    """Return the files that the host must have to pull from the registry or to serve it, by path."""
     texts = {}
     if keys := client_keys(view, host):
         texts[paths.REGISTRY_CA] = keys.authority
@@ -55,6 +55,8 @@ def wanted_texts(view: ClusterView, host: HostView) -> dict[str, str]:
         texts[paths.REGISTRY_PORT] = f"{view.spec.pull_port}\n"
     if _needs_writers(view, host):
         texts[paths.REGISTRY_WRITERS] = writers(view)
+    if _takes_only_local_pushes(view, host):
+        texts[paths.REGISTRY_LOCAL] = local_unit(view.spec.registry.port)
     runs_image = image_has_tls(view) and host.name not in view.updates.other_images
     if host.is_control_plane and (keys or runs_image):
         texts[paths.REGISTRY_PASSWORD] = f"password: {view.registry_password}\n"
@@ -78,6 +80,18 @@ def _needs_writers(view: ClusterView, host: HostView) -> bool:
     if tls_stage(view) == RegistryTls.ON:
         return view.has_registry(host) or host.done(REGISTRY_JOB)
     return was_given(host, paths.REGISTRY_WRITERS) and _may_have_clients(view)
+
+
+def _takes_only_local_pushes(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host's registry without TLS is to listen only on loopback. Until the changeover has ended, hosts pull from it."""
+    is_unused = tls_stage(view) == RegistryTls.ON
+    return is_unused and view.spec.registry.push is not Push.OPEN and _needs_writers(view, host)
+
+
+def local_unit(port: int) -> str:
+    """Return the drop-in that binds that registry to loopback. The variable overrides the configuration of every recipe."""
+    header = "# SealCluster writes this file, unless spec.registry.push is Open."
+    return f"{header}\n[Service]\nEnvironment=REGISTRY_HTTP_ADDR=127.0.0.1:{port}\n"
 
 
 def _is_still_asked(view: ClusterView, former: HostView) -> bool:
@@ -117,9 +131,10 @@ def writers(view: ClusterView) -> str:
 
 
 def given_paths(host: HostView) -> set[str]:
-    """Return the paths of the files that the host has got in `paths.REGISTRY_ACCESS`."""
+    """Return the paths of the files that the host has got as its `wanted_texts`."""
     files = host.facts.files if host.facts is not None else {}
-    return {path for path, file in files.items() if file.recorded and path.startswith(f"{paths.REGISTRY_ACCESS}/")}
+    ours = (f"{paths.REGISTRY_ACCESS}/", paths.REGISTRY_LOCAL)
+    return {path for path, file in files.items() if file.recorded and path.startswith(ours)}
 
 
 def has_access(view: ClusterView, host: HostView) -> bool:
@@ -155,11 +170,12 @@ def has_pull_port(view: ClusterView, host: HostView) -> bool:
 
 
 def reason_to_await_reopening(view: ClusterView) -> Wait | None:
-    """Return the wait of an update to an image without TLS for a registry that still refuses its login."""
+    """Return the wait of an update to an image without TLS for a registry that still refuses its login, or other machines."""
     if tls_stage(view):
         return None
     hosts = (*view.registry_hosts, *view.registry_copies)
-    return next((_wait_for(host) for host in hosts if has_text(host, paths.REGISTRY_WRITERS, NOBODY)), None)
+    refusing = (host for host in hosts if has_text(host, paths.REGISTRY_WRITERS, NOBODY) or was_given(host, paths.REGISTRY_LOCAL))
+    return next(map(_wait_for, refusing), None)
 
 
 def reason_to_wait_for_registry(view: ClusterView) -> Wait | None:

@@ -86,6 +86,7 @@ PORT_CLOSED = facts("w1", answers=set(), unanswered={TARGET})
 WITH_TLS = [SERVES, stage("On"), given(ALL_HOSTS)]
 OLD_RECIPE = wanted(image(labels={RECIPE: "4"}))
 CLOSED, ROTATION = spec(registry={"push": "Closed"}), cas("first", "second")
+OPEN = spec(registry={"push": "Open"})
 ROLE_MOVED = host_spec("w2", roles=["worker", "registry"])
 CLIENT, SERVER = "ca.crt pull-login port", "server.pem pull.htpasswd port"
 
@@ -123,7 +124,26 @@ CLIENT, SERVER = "ca.crt pull-login port", "server.pem pull.htpasswd port"
     },
 )
 def test_which_files_a_host_gets(name, situation, files):
-    assert set(wanted_texts(*on(name, UPDATED, situation))) == {f"/etc/cluster-registry/{file}" for file in files.split()}
+    assert set(wanted_texts(*on(name, UPDATED, OPEN, situation))) == {f"/etc/cluster-registry/{file}" for file in files.split()}
+
+
+@table(
+    "name, situation, is_local",
+    {
+        "by default": ("m1", stage("On"), True),
+        "before a new cluster's registry starts": ("m1", NOT_CREATED, True),
+        "pushes are closed": ("m1", [stage("On"), CLOSED], True),
+        "they are open": ("m1", [stage("On"), OPEN], False),
+        "a host without a registry": ("m2", stage("On"), False),
+        "a former registry host": ("m1", [WITH_TLS, ROLE_MOVED], True),
+        "the images are unknown": ("m1", [stage("On"), NO_IMAGES], True),
+        "hosts pull from that port": ("m1", [], False),
+        "some still do": ("m1", stage("Changing"), False),
+        "they are about to again": ("m1", [WITH_TLS, OLD_RECIPE], False),
+    },
+)
+def test_when_only_its_own_host_can_push_to_a_registry(name, situation, is_local):
+    assert (paths.REGISTRY_LOCAL in wanted_texts(*on(name, UPDATED, situation))) is is_local
 
 
 @table(
@@ -188,7 +208,8 @@ NEW_PORT = spec(registry={"pullPort": 5999})
         "pushes are closed": ([CLOSED, WITH_TLS], None, None, None),
         "a rollback needs that login": ([CLOSED, WITH_TLS, OLD_RECIPE], None, None, "m1"),
         "the registry is open again": ([CLOSED, WITH_TLS, OLD_RECIPE, given("m1")], None, None, None),
-        "it was never closed": ([WITH_TLS, OLD_RECIPE], None, None, None),
+        "a rollback needs that port": ([WITH_TLS, OLD_RECIPE], None, None, "m1"),
+        "it was always open": ([OPEN, WITH_TLS, OLD_RECIPE], None, None, None),
     },
 )
 def test_whose_keys_other_work_waits_for(situation, for_access, for_port, for_reopening):

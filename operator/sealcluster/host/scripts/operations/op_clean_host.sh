@@ -219,7 +219,7 @@ if [ -e "$restore" ]; then report_leftover "${restore#"$R"}"; fi
 
 take_lock || fail "cleaning the host: its lock is held by another process" 75
 cut -c 67- "$S/managed" 2>/dev/null | while read -r path; do rm -f "$R$path"; done
-rmdir "$R/etc/cluster-registry" 2>/dev/null
+rmdir "$R/etc/cluster-registry" "$R/etc/systemd/system/registry.service.d" 2>/dev/null
 differences >out
 remove_own_files
 release_lock

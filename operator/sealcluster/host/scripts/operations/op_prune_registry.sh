@@ -1,5 +1,5 @@
 # Deletes deliveries from a docker-distribution tree, and records since when others are unneeded.
-# Uses: registry deliveries
+# Uses: registry deliveries registry_unit
 # Inputs: root port doomed in/unneeded
 tree=$R$root
 doing='pruning the registry'
@@ -63,28 +63,13 @@ remove_empty_directories() {
 	return 0
 }
 
-listens() {
-	cat "$R/proc/net/tcp" "$R/proc/net/tcp6" 2>/dev/null | grep -q -E ":$(printf '%04X' "$port") [0-9A-F:]+ 0A"
-}
-
-# The registry remembers its blobs, and would tell a client that pushes a deleted layer that it has it already.
-restart_registry() {
-	listens || return 0
-	output=$(systemctl try-restart registry.service 2>&1) || fail "$doing: restarting it: $output" 69
-	seconds=0
-	until listens; do
-		[ "$seconds" -lt 60 ] || fail "$doing: it does not listen after its restart" 69
-		sleep 1
-		seconds=$((seconds + 1))
-	done
-}
-
 if [ -n "$doomed" ]; then
 	list_links && find_spare_links && unreferenced_links >in/gone || fail "$doing: reading $tree failed: $(disk_usage "$S")"
 	record_deleted_tags && forget <in/gone && remove_empty_directories && remove_unused_blobs ||
 		fail "$doing: deleting failed: $(disk_usage "$S")"
 	sync -f "$tree" || fail "$doing: writing the deletions to the disk failed: $(disk_usage "$S")"
-	restart_registry
+	# The registry remembers its blobs, and would tell a client that pushes a deleted layer that it has it already.
+	restart_registry "$port"
 	# The records go last, so that an interrupted deletion is planned again.
 	lines_without in/gone <"$records/own" >in/own && store_lines "$records/own" <in/own || fail "$doing: writing $records/own failed"
 	for id in $doomed; do

@@ -1,7 +1,8 @@
 # Writes a host's keys and logins of the cluster's registry, and lets the image put them to use.
-# Uses: managed registry_users
+# Uses: managed registry_unit registry_users
 # Inputs: root server config must_reach in/files in/remove
 access=$R/etc/cluster-registry
+local_unit=$R/etc/systemd/system/registry.service.d/10-sealcluster-local.conf
 doing="writing the registry's keys"
 
 for target in $must_reach; do
@@ -14,8 +15,19 @@ put_all "$R" || fail "$doing: the disk may be full: $(disk_usage "${R:-/}")"
 while read -r path; do
 	rm -f "$R$path" || fail "removing $path: $?"
 done <in/remove
+
+# This comes before the record, which tells others that they can pull without TLS again.
+wanted_address=any
+[ ! -e "$local_unit" ] || wanted_address=loopback
+if [ -n "$config" ] && [ "$(push_address "${server##*:}")" != "$wanted_address" ]; then
+	output=$(systemctl daemon-reload 2>&1) || fail "$doing: reloading systemd: $output"
+	restart_registry "${server##*:}"
+fi
+
 record_managed
-[ ! -d "$access" ] || rmdir --ignore-fail-on-non-empty "$access" || fail "removing $access: $?"
+for folder in "$access" "${local_unit%/*}"; do
+	[ ! -d "$folder" ] || rmdir --ignore-fail-on-non-empty "$folder" || fail "removing $folder: $?"
+done
 
 # The next two steps are not left to the image, because the host may have gone back to one without TLS.
 users=$R$config/registry_htpasswd
