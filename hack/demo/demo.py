@@ -29,6 +29,7 @@ from sealab.machines.systems import DEBIAN
 from sealab.registry import Registry, serve
 from sealab.versions import KUBERNETES
 from sealcluster.cli.output.heartbeat import Heartbeat
+from sealcluster.core.images.builtin import POLICY_AGENT
 
 NAME = "demo"
 APPLICATION = "hello:v1"
@@ -78,6 +79,9 @@ def up(*, single: bool, upstream: bool = False, version: str = KUBERNETES, obser
     workspace.forget_former_mirror()
     HOME.mkdir(parents=True)
     step("programs and images")
+    if lacking := sources.lacking_for_policies():
+        console.print(f"The cluster will not enforce NetworkPolicies: this kernel lacks {', '.join(lacking)}.", markup=False)
+        example["spec"]["images"] = [image for image in example["spec"]["images"] if image["name"] != POLICY_AGENT]
     console.print(source.forecast(), markup=False)
     source.prepare()
     build(*APPLICATION.split(":"))

@@ -18,9 +18,17 @@ from sealab.archives import extract
 from sealab.errors import LabError
 from sealab.gobuild import GIVEN, binary
 from sealab.machines import Lab
+from sealab.machines.container import has_module
+from sealcluster.core.images.builtin import POLICY_AGENT
+from sealcluster.core.images.needs import POLICY_AGENT_MODULES
 
 IN_CONTAINERS = ("kube-apiserver", "kube-controller-manager", "etcd")
 """The programs of a management plane. Each is in the container image of its name."""
+
+
+def lacking_for_policies() -> list[str]:
+    """Returns the modules that the agent for NetworkPolicies needs, and that the kernel of the lab's machines lacks."""
+    return sorted(name for name in POLICY_AGENT_MODULES if not has_module(name))
 
 
 class Compiled:
@@ -28,7 +36,7 @@ class Compiled:
 
     def __init__(self, version: str) -> None:
         self.kubernetes = f"kubernetes:{version}"
-        self._images = (self.kubernetes, mirror.FLANNEL)
+        self._images = [self.kubernetes, mirror.FLANNEL, *([] if lacking_for_policies() else [POLICY_AGENT])]
 
     def forecast(self) -> str:
         """Returns how long the demo will take."""

@@ -8,6 +8,7 @@ from labkit.built_in import HELLO
 from labkit.cluster import Cluster
 from labkit.product import wait_for
 from sealab.machines import Machine
+from sealcluster.core.images.needs import POLICY_AGENT_MODULES
 
 STANDARD = {
     "kube-network-policies": "kube-network-policies:v1.1.3",
@@ -33,9 +34,10 @@ def pretend_queue(machines: Iterable[Machine]) -> None:
 
     Its agent then runs there and enforces nothing. Only a virtual machine shows what it does.
     """
-    listed = "printf 'kernel/%s.ko\\n' nft_queue nfnetlink_queue >> /lib/modules/$(uname -r)/modules.builtin"
+    modules = " ".join(sorted(POLICY_AGENT_MODULES))
+    listed = f"printf 'kernel/%s.ko\\n' {modules} >> /lib/modules/$(uname -r)/modules.builtin"
     for machine in machines:
-        machine.exec(f"modprobe -n nft_queue || {{ {listed} && depmod && modprobe -n nft_queue; }}")
+        machine.exec(f"modprobe -n -a {modules} || {{ {listed} && depmod && modprobe -n -a {modules}; }}")
 
 
 def assert_policies_enforced(cluster: Cluster, server_node: str, client_node: str) -> None:

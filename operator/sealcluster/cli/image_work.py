@@ -18,7 +18,7 @@ from sealcluster.cli.environment import image_settings
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input import text_files
 from sealcluster.cli.input.image_names import image_name, image_reference
-from sealcluster.cli.input.pod_network import Network, with_pod_network
+from sealcluster.cli.input.pod_network import Network
 from sealcluster.cli.input.registry_logins import WorkstationLogins
 from sealcluster.cli.options import Format, RegistryOptions
 from sealcluster.cli.output import images as output
@@ -95,6 +95,8 @@ class ImageWork:
         add_ons: Sequence[str],
     ) -> None:
         """Writes all images, and those on the way to the first one, to one archive."""
+        from sealcluster.cli.input.add_ons import add_on_refs, with_network_images  # noqa: PLC0415 - it loads the models and the rules
+
         if file.suffix != ".tar":
             raise invalid_spec(f"reading --file: --mirror would not take {file} for an archive", "let its name end in .tar")
         content: list[tuple[str, Origin]] = []
@@ -106,11 +108,8 @@ class ImageWork:
         if not (content or texts):
             raise invalid_spec(f"writing {file}: there is no image to bundle", "name images, or a SealCluster with --manifest FILE")
         listed = [ref for ref, _ in content]
-        refs = with_pod_network([image_reference(text) for text in texts], network, listed)
-        if add_ons:
-            from sealcluster.cli.input.add_ons import add_on_refs  # noqa: PLC0415 - it loads the models and the rules
-
-            refs += add_on_refs(add_ons, [*listed, *refs])
+        refs = with_network_images([image_reference(text) for text in texts], network, listed)
+        refs += add_on_refs(add_ons, [*listed, *refs])
         content += [(ref, Origin()) for ref in refs]
 
         async def images(service: ImageService, build: BuildContext) -> Images:

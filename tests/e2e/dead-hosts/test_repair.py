@@ -114,7 +114,7 @@ def rack(module_site, tmp_path_factory):
         own = SelfManaged(here, own_wheel.install(tmp_path_factory.mktemp("user")), {host: machines[host] for host in CONTROL_PLANE})
         masters, nodes = (",".join(machines[host].address for host in hosts) for hosts in (CONTROL_PLANE, (FIRST, SECOND)))
         lab = ["--user", SUDO_USER, "--config-file", str(ROOT / "hack/lab/kubeadm.yaml"), "--mirror", mirror.url, "--key", str(here.key)]
-        own.command("run", f"kubernetes:{PREVIOUS}", "--masters", masters, "--nodes", nodes, "--self-managed", *lab)
+        own.command("run", f"kubernetes:{PREVIOUS}", FLANNEL, "--masters", masters, "--nodes", nodes, "--self-managed", *lab)
         yield Rack(own, bmc.serve(here.lab, list(MACHINES.values())))
     finally:
         mirror.stop()

@@ -7,6 +7,7 @@ from labkit.cluster import Cluster
 from labkit.web_folder import served
 from sealab import debian, paths
 from sealab.machines import MachineSpec
+from sealab.mirror import FLANNEL
 from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
@@ -29,7 +30,7 @@ def test_a_minimal_debian_gets_its_packages_and_keeps_its_name(site):
         machine.exec(f"rm -f /etc/apt/sources.list.d/* && echo 'deb [trusted=yes] {url} ./' >/etc/apt/sources.list")
         machine.exec("""echo 'Acquire::http::Proxy "DIRECT";' >/etc/apt/apt.conf.d/zz-direct""")
         machine.exec("echo ha-m1 >/proc/sys/kernel/hostname")  # with the Node's name as hostname, kubeadm itself pins nothing
-        run = ("run", f"kubernetes:{KUBERNETES}", "--name", "ha", "--masters", machine.address, "--key", str(here.key))
+        run = ("run", f"kubernetes:{KUBERNETES}", FLANNEL, "--name", "ha", "--masters", machine.address, "--key", str(here.key))
         run += ("--mirror", mirror.url, "--config-file", str(paths.SOURCE / "kubeadm.yaml"), "--state", str(here.folder / "state"))
 
         refused = here.cli(*run, check=False)

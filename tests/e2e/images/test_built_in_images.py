@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 import sealcluster
+from labkit.add_ons import pretend_queue
 from labkit.built_in import assert_pods_connected, mirror_of
 from labkit.cluster import Cluster
 from labkit.manifests import ROOT
@@ -17,6 +18,7 @@ from labkit.recipes import recipe_files
 from sealab.machines.systems import SUDO_USER
 from sealab.mirror import FLANNEL
 from sealab.versions import KUBERNETES, NEWER
+from sealcluster.core.images.builtin import POLICY_AGENT
 from sealcluster.images.builtin.recipe import revisions
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(3600)]  # newer versions may have to be built first
@@ -59,6 +61,7 @@ class User:
         return done.stdout + done.stderr
 
     def create(self, version, mirror):
+        pretend_queue(self.site.lab.machines.values())
         first, second = (self.site.lab.machines[name].address for name in BOTH)
         hosts = ["--user", SUDO_USER, "--masters", first, "--nodes", second, "--config-file", ROOT / "hack/lab/kubeadm.yaml"]
         assert "is ready" in self.call("run", f"kubernetes:{version}", *hosts, "--mirror", mirror, *self.site.flags())
@@ -73,7 +76,7 @@ def kubelets(cluster):
 
 
 def test_one_command_creates_a_cluster_and_another_upgrades_it(installed, site):
-    with mirror_of(NEXT, KUBERNETES) as mirror:
+    with mirror_of(NEXT, KUBERNETES, add_ons=[POLICY_AGENT]) as mirror:
         user = User(installed, site(2, images=["hello:v1"]))
         user.create(KUBERNETES, mirror.url)
         user.call("run", f"kubernetes:{NEXT}", *user.site.flags())
@@ -85,14 +88,14 @@ def test_one_command_creates_a_cluster_and_another_upgrades_it(installed, site):
 
 
 def test_one_command_creates_a_cluster_of_the_newest_version(installed, site):
-    with mirror_of(NEWEST) as mirror:
+    with mirror_of(NEWEST, add_ons=[POLICY_AGENT]) as mirror:
         User(installed, site(2, images=["hello:v1"])).create(NEWEST, mirror.url)
 
 
 def test_an_archive_is_enough_where_no_mirror_is(installed, site, tmp_path):
     user = User(installed, site(2, images=["hello:v1"]))
     archive, elsewhere = tmp_path / "site.tar", tmp_path / "computer-with-internet"
-    with mirror_of(KUBERNETES) as mirror:
+    with mirror_of(KUBERNETES, add_ons=[POLICY_AGENT]) as mirror:
         user.call("image", "bundle", f"kubernetes:{KUBERNETES}", "--file", archive, "--mirror", mirror.url, "--state", elsewhere)
     shutil.rmtree(elsewhere)
     user.create(KUBERNETES, archive)

@@ -11,6 +11,7 @@ from labkit.manifests import ROOT
 from labkit.product import journal
 from sealab import faults
 from sealab.machines.systems import SUDO_USER
+from sealab.mirror import FLANNEL
 from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200)]
@@ -33,7 +34,7 @@ def test_a_pod_pulls_its_image_while_the_first_host_is_off(site, limit):
         str(ROOT / "hack/lab/kubeadm.yaml"),
     ]
     with mirror_of(KUBERNETES) as mirror:
-        here.cli("run", f"kubernetes:{KUBERNETES}", *hosts, "--mirror", mirror.url, *here.flags())
+        here.cli("run", f"kubernetes:{KUBERNETES}", FLANNEL, *hosts, "--mirror", mirror.url, *here.flags())
     cluster = Cluster(here.kubeconfig("default"))
     assert len(dns_nodes(cluster)) == 2
     here.cli("run", here.registry.ref("hello:v1"), *here.flags())

@@ -32,7 +32,7 @@ def test_the_operator_comes_from_a_bundle_builds_itself_again_and_is_installed_f
     program, m1 = own_wheel.install(tmp_path / "user"), here.lab.machines["m1"]
     with mirror_of(KUBERNETES, add_ons=["sealcluster"]) as source:
         options = ["--file", str(archive), "--mirror", source.url, "--state", str(tmp_path / "elsewhere")]
-        own_wheel.command(program, "image", "bundle", IMAGES[0], "--with", "sealcluster", *options)
+        own_wheel.command(program, "image", "bundle", *IMAGES[:2], "--with", "sealcluster", *options)
 
     def run(*words):
         own_wheel.command(program, "run", *words, "--mirror", str(archive), *here.flags(), timeout=1500)
@@ -40,7 +40,7 @@ def test_the_operator_comes_from_a_bundle_builds_itself_again_and_is_installed_f
     for_pods = mirror.serve(here.lab.name, here.lab.bridge_address, IMAGES)
     try:
         values = ["--set", f"sealcluster.operator.mirror={for_pods.url}", "--config-file", str(ROOT / "hack/lab/kubeadm.yaml")]
-        run(IMAGES[0], "--user", SUDO_USER, "--masters", m1.address, "--with", "sealcluster", *values)
+        run(*IMAGES[:2], "--user", SUDO_USER, "--masters", m1.address, "--with", "sealcluster", *values)
         management = Management(here.kubeconfig("default"))
         is_an_ordinary_release(management, {"operator": {"mirror": [for_pods.url]}})
         makes_a_cluster_with_the_same_operator(here, management)

@@ -13,13 +13,14 @@ from labkit.manifests import ROOT
 from labkit.product import journal, wait_for
 from sealab import faults
 from sealab.machines.systems import SUDO_USER
+from sealab.mirror import FLANNEL
 from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 
 
 def run(here, mirror, masters, workers=(), *, check=True):
-    words = ["run", f"kubernetes:{KUBERNETES}", "--config-file", str(ROOT / "hack/lab/kubeadm.yaml"), "--mirror", mirror.url]
+    words = ["run", f"kubernetes:{KUBERNETES}", FLANNEL, "--config-file", str(ROOT / "hack/lab/kubeadm.yaml"), "--mirror", mirror.url]
     for option, names in (("--masters", masters), ("--nodes", workers)):
         words += [word for name in names for word in (option, here.lab.machines[name].address)]
     return here.cli(*words, "--user", SUDO_USER, *here.flags(), check=check, timeout=1200)

@@ -33,7 +33,7 @@ def own(site, tmp_path):
         own = SelfManaged(here, own_wheel.install(tmp_path / "user"), {f"default-{name}": machines[name] for name in CONTROL_PLANE})
         masters, nodes = (",".join(machines[name].address for name in names) for names in (CONTROL_PLANE, WORKERS))
         lab = ["--user", SUDO_USER, "--config-file", str(ROOT / "hack/lab/kubeadm.yaml"), "--mirror", mirror.url, "--key", str(here.key)]
-        own.command("run", f"kubernetes:{PREVIOUS}", "--masters", masters, "--nodes", nodes, "--self-managed", *lab)
+        own.command("run", f"kubernetes:{PREVIOUS}", FLANNEL, "--masters", masters, "--nodes", nodes, "--self-managed", *lab)
         yield own
     finally:
         mirror.stop()

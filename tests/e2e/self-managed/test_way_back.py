@@ -29,7 +29,7 @@ def own(site, tmp_path):
     own = SelfManaged(here, own_wheel.install(tmp_path / "user"), {"default-m1": here.lab.machines["m1"]})
     lab = ["--user", SUDO_USER, "--config-file", str(ROOT / "hack/lab/kubeadm.yaml"), "--mirror", mirror.url, "--key", str(here.key)]
     try:
-        own.command("run", f"kubernetes:{KUBERNETES}", "--masters", here.lab.machines["m1"].address, "--self-managed", *lab)
+        own.command("run", f"kubernetes:{KUBERNETES}", FLANNEL, "--masters", here.lab.machines["m1"].address, "--self-managed", *lab)
         yield own
     finally:
         mirror.stop()

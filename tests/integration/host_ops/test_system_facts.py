@@ -1,8 +1,11 @@
 """The facts script finds what the kernel and the file systems lack."""
 
+import gzip
 import platform
 
-from sealcluster.core.images.needs import Needs
+import pytest
+
+from sealcluster.core.images.needs import POLICY_AGENT_MODULES, Needs
 from sealcluster.core.ports import FactsQuery
 
 PREFLIGHT = FactsQuery(preflight=True)
@@ -34,6 +37,16 @@ async def test_controllers_namespaces_and_the_distribution(m1):
     assert (facts.cgroup_controllers, facts.namespaces_missing) == ({"cpu", "io"}, ("net",))
     write(m1, "/sys/fs/cgroup/cgroup.controllers", "cpuset pids\n")
     assert (await m1.port_.facts(PREFLIGHT)).cgroup_controllers == {"cpuset", "pids"}
+
+
+@pytest.mark.parametrize("file", ["/proc/config.gz", f"/boot/config-{platform.release()}"], ids=["proc", "boot"])
+async def test_without_an_index_the_kernels_configuration_tells_whether_the_policy_agent_can_run(m1, file):
+    query = FactsQuery(preflight=True, needs=Needs(modules=POLICY_AGENT_MODULES))
+    assert not (await m1.port_.facts(query)).modules_missing & POLICY_AGENT_MODULES, "nothing tells"
+    options = b"CONFIG_NFT_CT=m\nCONFIG_NETFILTER_NETLINK_QUEUE=y\n# CONFIG_NFT_QUEUE is not set\n"
+    m1.file(file).parent.mkdir(parents=True, exist_ok=True)
+    m1.file(file).write_bytes(gzip.compress(options) if file.endswith(".gz") else options)
+    assert (await m1.port_.facts(query)).modules_missing & POLICY_AGENT_MODULES == {"nft_queue", "nf_conntrack_netlink"}
 
 
 async def test_modules_are_looked_up_in_the_index_if_modprobe_is_missing(m1):

@@ -10,6 +10,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
+import yaml
+
 from sealcluster.core.add_ons.add_on import ADD_ON
 from sealcluster.core.images.builtin import BUILT_FROM, PATCHED, RECIPE, Input, built_from, inputs_of
 from sealcluster.core.images.resolved import ImageInfo, Part, RegistryTree
@@ -237,3 +239,13 @@ def add_on(ref: str, name: str, files: Mapping[str, str], arch: str = "amd64", *
         registry=_tree((f"{name}/{name}:v1",), arch, content),
     )
     return Built(info, content)
+
+
+@lru_cache
+def policy_agent(ref: str, arch: str) -> Built:
+    """The built-in kube-network-policies, with the manifest, the values and the labels of its recipe."""
+    files = {path: file.read_text() for path, file in load_recipe(ref=ref).paths.items()}
+    labels = yaml.safe_load(files["image.yaml"])["labels"]
+    name = ref.partition(":")[0]
+    built = add_on(ref, name, {path: files[path] for path in ("manifests/agent.yaml.tmpl", "values.yaml")}, arch, labels=labels)
+    return replace(built, info=replace(built.info, env={"agentImage": f"registry.example/{name}/{name}:v1"}))

@@ -15,11 +15,12 @@ from sealcluster.api.built_in import add_on_name
 from sealcluster.api.conditions import Reason
 from sealcluster.api.runtime_versions import runtime_patches
 from sealcluster.core.errors import TerminalError, TransientError
-from sealcluster.core.images.builtin import RECIPE, Origin, is_built_in
+from sealcluster.core.images.builtin import POLICY_AGENT, RECIPE, Origin, is_built_in
 from sealcluster.core.images.resolved import ImageInfo
+from sealcluster.core.network.network_plugins import built_in_plugin
 from sealcluster.core.ports import Progress, PullAuth
 from sealcluster.core.versions.upgrade_path import minor, newest_patches
-from simulator.model.catalog import HAPROXY, Built, application, built_in, rootfs, with_runtimes
+from simulator.model.catalog import HAPROXY, Built, application, built_in, policy_agent, rootfs, with_runtimes
 from simulator.model.timing import Timing
 
 ROOTFS = "registry.example/kubernetes:v1.34.4"
@@ -103,6 +104,8 @@ class ModelImages:
             self.add(self._build(ref, arch, origin or Origin()))
             if digest not in ("", self.images[ref, arch].info.digest):
                 raise TerminalError(f"building {ref}: the result is not {digest}", reason=Reason.IMAGE_CORRUPT)
+        if add_on_name(ref) == POLICY_AGENT and (ref, arch) not in self.images:
+            self.add(policy_agent(ref, arch))
         if not any(known == ref for known, _ in self.images):
             raise TerminalError(f"pulling {ref}: no such image", reason=Reason.IMAGE_NOT_FOUND, remedy="correct the reference")
         if ref in self.denied and not auth.auths:
@@ -122,6 +125,8 @@ class ModelImages:
         return self._hold(built, name, user)
 
     def _build(self, ref: str, arch: str, origin: Origin) -> Built:
+        if built_in_plugin(ref):
+            return application(ref, "cni", arch, labels={"sealcluster.io/network": "true", RECIPE: "2"})
         recipe = origin.recipe or self.recipe
         patches = runtime_patches(ref, recipe, origin.minimums)
         if not set(patches.values()) <= LATER_RUNTIMES:

@@ -31,8 +31,9 @@ def values(document, name):
     ("asked", "added"),
     [
         (["standard"], [POLICIES, LOCAL_PATH, METRICS]),
-        (["Traefik, local-path", "standard"], ["traefik:v3.7.20", LOCAL_PATH, POLICIES, METRICS]),
-        (["local-path,"], [LOCAL_PATH]),
+        (["Traefik, local-path", "standard"], [POLICIES, "traefik:v3.7.20", LOCAL_PATH, METRICS]),
+        (["local-path,"], [POLICIES, LOCAL_PATH]),
+        (["kube-network-policies"], [POLICIES]),
     ],
 )
 def test_add_ons_follow_flannel(asked, added):
@@ -40,13 +41,18 @@ def test_add_ons_follow_flannel(asked, added):
 
 
 def test_an_add_on_that_is_named_as_an_image_keeps_its_version_and_flannel():
-    assert refs(new(ROOT, "metrics-server:v0.7.2", add_ons=["metrics-server"])) == [ROOT, DEFAULT_NETWORK, "metrics-server:v0.7.2"]
+    assert refs(new(ROOT, "metrics-server:v0.7.2", add_ons=["metrics-server"])) == [
+        ROOT,
+        DEFAULT_NETWORK,
+        POLICIES,
+        "metrics-server:v0.7.2",
+    ]
 
 
 def test_the_operator_has_the_own_version_and_the_values_of_its_chart():
     texts = ["sealcluster.operator.replicas=2", "sealcluster.watch.namespaces=a,b", "sealcluster.image.tag=1.10"]
     document = new(add_ons=["sealcluster"], values=texts)
-    assert refs(document) == [ROOT, DEFAULT_NETWORK, f"sealcluster:v{own_version()}"]
+    assert refs(document) == [ROOT, DEFAULT_NETWORK, POLICIES, f"sealcluster:v{own_version()}"]
     assert values(document, "sealcluster") == {"operator": {"replicas": 2}, "watch": {"namespaces": ["a", "b"]}, "image": {"tag": "1.10"}}
 
 
@@ -95,7 +101,7 @@ def test_metallb_gets_strict_arp_where_kube_proxy_may_use_ipvs(root, is_needed):
 
 
 def test_an_existing_cluster_keeps_its_entries_and_values():
-    before = new(add_ons=["traefik"], values=["traefik.replicas=3"])
+    before = new(ROOT, DEFAULT_NETWORK, add_ons=["traefik"], values=["traefik.replicas=3"])
     after = build(ClusterOptions(add_ons=["standard,traefik"], values=["traefik.hostPorts=true"]), before)
     assert refs(after) == [*refs(before), POLICIES, LOCAL_PATH, METRICS]
     assert (values(before, "traefik"), values(after, "traefik")) == ({"replicas": 3}, {"replicas": 3, "hostPorts": True})

@@ -238,6 +238,7 @@ def test_a_bundle_serves_a_creation_and_an_upgrade_without_any_source(image, ups
     assert [name for name, _ in bundled] == [
         "kubernetes:v1.36.1",
         FLANNEL,
+        "kube-network-policies:v1.1.3",
         tool,
         "registry.example/app:v1",
         KUBERNETES,

@@ -76,6 +76,10 @@ _BUILT_IN_OPTIONS = {
     "veth": "CONFIG_VETH",
     "xt_comment": "CONFIG_NETFILTER_XT_MATCH_COMMENT",
     "xt_conntrack": "CONFIG_NETFILTER_XT_MATCH_CONNTRACK",
+    "nf_conntrack_netlink": "CONFIG_NETFILTER_NETLINK_GLUE_CT",
+    "nfnetlink_queue": "CONFIG_NETFILTER_NETLINK_QUEUE",
+    "nft_ct": "CONFIG_NFT_CT",
+    "nft_queue": "CONFIG_NFT_QUEUE",
 }
 """Modules that preflight asks for and that no file shows, with their options in the kernel's configuration."""
 
@@ -251,6 +255,13 @@ def _configured_modules() -> list[str]:
         return list(_BUILT_IN_OPTIONS)
     lines = gzip.decompress(config.read_bytes()).decode().splitlines()
     return [name for name, option in _BUILT_IN_OPTIONS.items() if f"{option}=y" in lines]
+
+
+def has_module(name: str) -> bool:
+    """Returns True if preflight finds one of `_BUILT_IN_OPTIONS` on the machines that share this kernel."""
+    if _host_modules():
+        return subprocess.run(["modprobe", "-n", "-q", name], check=False).returncode == 0
+    return name in _configured_modules()
 
 
 def _write_module_list(layout: Layout, machine: str) -> None:

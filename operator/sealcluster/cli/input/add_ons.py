@@ -1,4 +1,4 @@
-"""Turns `--with` into ordinary entries of `spec.images`, and into the settings that they need."""
+"""Turns `--with` and `--network` into ordinary entries of `spec.images`, and into the settings that they need."""
 
 from __future__ import annotations
 
@@ -12,20 +12,38 @@ from sealcluster.api.demands.base import Addition
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.image_names import image_repository
 from sealcluster.cli.input.parsers import comma_separated
-from sealcluster.cli.input.pod_network import is_built_in_root
+from sealcluster.cli.input.pod_network import Network, is_built_in_root, with_pod_network
 from sealcluster.core.errors import invalid_spec
-from sealcluster.core.images.builtin import CILIUM, DEFAULT_NETWORK, newest_release
+from sealcluster.core.images.builtin import CILIUM, DEFAULT_NETWORK, POLICY_AGENT, newest_release
 from sealcluster.core.images.resolved import version_in_tag, version_numbers
+from sealcluster.core.network.network_plugins import KNOWN_PLUGINS
 from sealcluster.core.objects import field_at
 from sealcluster.render.manifests import merged
 from sealcluster.rules.add_ons.checks import release_for
 
 STANDARD = "standard"
-_POLICIES = "kube-network-policies"
 _FIRST_WITHOUT_IPVS = (1, 35)
 """From this version on, kube-proxy uses IPVS only if the spec asks for it."""
 
 Document = dict[str, Any]
+
+
+def with_network_images(refs: Sequence[str], asked: Network | None, existing: Sequence[str], *, is_adopted: bool = False) -> list[str]:
+    """Returns what `with_pod_network` does, and after a Flannel that it adds the agent for NetworkPolicies.
+
+    A cluster whose pods have a network already does not get the agent: policies that nothing has enforced could cut them off.
+    """
+    found = with_pod_network(refs, asked, existing)
+    adds_flannel = DEFAULT_NETWORK in found and DEFAULT_NETWORK not in refs
+    has_network = is_adopted or any(map(KNOWN_PLUGINS.search, existing))
+    if not adds_flannel or has_network or POLICY_AGENT in map(add_on_name, (*existing, *refs)):
+        return found
+    kubernetes = kubernetes_version([*existing, *refs])
+    if agent := _fitting_release(POLICY_AGENT, kubernetes):
+        found.insert(found.index(DEFAULT_NETWORK) + 1, agent)
+    else:
+        print_message(f"warning: nothing will enforce NetworkPolicies, because {POLICY_AGENT} does not support Kubernetes {kubernetes}")
+    return found
 
 
 def add_on_refs(texts: Sequence[str], refs: Sequence[str]) -> list[str]:
@@ -37,9 +55,9 @@ def add_on_refs(texts: Sequence[str], refs: Sequence[str]) -> list[str]:
         names = _names(word)
         if word == STANDARD and not has_flannel:
             print_message(
-                f"note: {STANDARD} leaves out {_POLICIES}, which is for the built-in Flannel; other pod networks enforce policies"
+                f"note: {STANDARD} leaves out {POLICY_AGENT}, which is for the built-in Flannel; other pod networks enforce policies"
             )
-            names.remove(_POLICIES)
+            names.remove(POLICY_AGENT)
         found |= {name: _release(name, kubernetes_version(refs)) for name in names if name not in present}
     return list(found.values())
 
@@ -70,8 +88,12 @@ def kubernetes_version(refs: Sequence[str]) -> str:
     return version_in_tag(roots[-1]) if roots else ""
 
 
+def _fitting_release(name: str, kubernetes: str) -> str | None:
+    return release_for(name, kubernetes) if kubernetes else newest_release(name)
+
+
 def _release(name: str, kubernetes: str) -> str:
-    ref = release_for(name, kubernetes) if kubernetes else newest_release(name)
+    ref = _fitting_release(name, kubernetes)
     if not ref:
         raise invalid_spec(
             f"reading --with: no built-in version of {name} supports Kubernetes {kubernetes}", "name the other add-ons one by one"

@@ -14,12 +14,12 @@ from sealcluster.api import BuiltInGate, RemovalApproval, Role
 from sealcluster.api.network import by_family
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.cli.errors import print_message
-from sealcluster.cli.input.add_ons import add_on_refs, kubernetes_version, prepare_for_add_ons
+from sealcluster.cli.input.add_ons import add_on_refs, kubernetes_version, prepare_for_add_ons, with_network_images
 from sealcluster.cli.input.config_files import add_config_files
 from sealcluster.cli.input.image_names import image_name, image_reference, image_repository
 from sealcluster.cli.input.own_operator import add_operator
 from sealcluster.cli.input.parsers import parse_bastion, refuse_strays
-from sealcluster.cli.input.pod_network import Network, with_pod_network
+from sealcluster.cli.input.pod_network import Network
 from sealcluster.cli.input.set_values import set_values
 from sealcluster.cli.input.ssh_names import Target, targets
 from sealcluster.cli.input.variables import add_variables
@@ -45,7 +45,8 @@ def build(options: ClusterOptions, before: Mapping[str, Any] | None, choose: Cal
     network = Network.NONE if spec.get("adopt") and options.network is None else options.network  # it has its own
     known_refs = [image["ref"] for image in existing]
     kubernetes = kubernetes_version([*known_refs, *refs])
-    refs = [ref if ref in refs else choose(ref, kubernetes) for ref in with_pod_network(refs, network, known_refs)]
+    completed = with_network_images(refs, network, known_refs, is_adopted=bool(spec.get("adopt")))
+    refs = [ref if ref in refs else choose(ref, kubernetes) for ref in completed]
     add_ons = [choose(ref, kubernetes) for ref in add_on_refs(options.add_ons or (), [*known_refs, *refs])]
     spec["images"] = _images([*refs, *add_ons], existing)
     if options.self_managed:

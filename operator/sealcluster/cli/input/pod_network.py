@@ -7,7 +7,7 @@ from enum import StrEnum
 from typing import TYPE_CHECKING
 
 from sealcluster.api.built_in import add_on_name
-from sealcluster.core.images.builtin import CILIUM, DEFAULT_NETWORK, KUBERNETES, is_built_in, newest_release
+from sealcluster.core.images.builtin import CILIUM, DEFAULT_NETWORK, KUBERNETES, POLICY_AGENT, is_built_in, newest_release
 from sealcluster.core.network.network_plugins import KNOWN_PLUGINS
 
 if TYPE_CHECKING:  # the options import this module, and --help does without the models
@@ -50,5 +50,6 @@ def missing_network(view: ClusterView) -> str:
         return ""
     return (
         "warning: none of the images is known as a pod network, and without one no node becomes Ready. "
-        f"Add {DEFAULT_NETWORK} with `run --network flannel`, or set podNetwork: true for the image that installs yours"
+        f"Add {DEFAULT_NETWORK} and {newest_release(POLICY_AGENT)}, as `run --network flannel` does, "
+        "or set podNetwork: true for the image that installs yours"
     )

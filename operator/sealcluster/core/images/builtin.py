@@ -16,6 +16,8 @@ from sealcluster.core.objects import MAX_TEXT
 KUBERNETES = "kubernetes"
 FLANNEL = "flannel"
 CILIUM = "cilium"
+POLICY_AGENT = "kube-network-policies"
+"""The add-on that enforces NetworkPolicies, which Flannel ignores."""
 DEFAULT_NETWORK = "flannel:v0.28.11"
 """The pod network that `run` gives a new cluster."""
 RECIPE = "sealcluster.io/recipe"

@@ -64,6 +64,12 @@ USUAL = Needs(
 )
 """Every new host is asked for these, also before the images are known. They cover the built-in images, which saves a second observation."""
 
+POLICY_AGENT_MODULES = frozenset(("nf_conntrack_netlink", "nfnetlink_queue", "nft_ct", "nft_queue"))
+"""What kube-network-policies needs: its rules in nftables queue each new connection, and its verdict labels the entry in conntrack.
+
+On a kernel without them, its pod can be Ready and enforce nothing. So hosts are asked as soon as the spec names it.
+"""
+
 
 @dataclass(frozen=True, slots=True)
 class Installation:

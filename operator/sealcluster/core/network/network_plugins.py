@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from sealcluster.core.images.builtin import CILIUM, FLANNEL, is_built_in, is_chart
+from sealcluster.api.built_in import add_on_name
+from sealcluster.core.images.builtin import CILIUM, FLANNEL, POLICY_AGENT, is_built_in, is_chart
 
 if TYPE_CHECKING:  # the options of the command line import this module, and --help does without the models
     from sealcluster.api import ClusterImage, SealClusterSpec
@@ -24,6 +25,11 @@ def built_in_plugin(ref: str) -> str:
 def built_in_network(spec: SealClusterSpec) -> str:
     """Return the name of the spec's first built-in pod network; empty if it has none."""
     return next(filter(None, (built_in_plugin(entry.ref) for entry in spec.images)), "")
+
+
+def policy_agent_entry(spec: SealClusterSpec) -> ClusterImage | None:
+    """Return the entry of the built-in agent for NetworkPolicies, unless it is to be removed."""
+    return next((entry for entry in spec.images if add_on_name(entry.ref) == POLICY_AGENT and not entry.is_removed), None)
 
 
 def network_entries(spec: SealClusterSpec) -> list[ClusterImage]:

@@ -8,10 +8,11 @@ from sealcluster.api import Host, Reboot
 from sealcluster.core import paths
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
-from sealcluster.core.images.needs import USUAL, Needs, needs_of
+from sealcluster.core.images.needs import POLICY_AGENT_MODULES, USUAL, Needs, needs_of
 from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.keys.key_files import SIGNING_FILES
 from sealcluster.core.network.network_facts import NetworkQuery
+from sealcluster.core.network.network_plugins import policy_agent_entry
 from sealcluster.core.ports import FactsQuery
 from sealcluster.core.repair.symptoms import KUBE_PROXY, REGISTRIES, RUNTIME, STATIC_PODS
 from sealcluster.engine.async_utils import monotonic
@@ -122,7 +123,8 @@ def _adopted_files(known: Knowledge) -> tuple[str, ...]:
 def _unusual_needs(known: Knowledge) -> Needs:
     """Return what the images need of a host, apart from what preflight always checks."""
     images = tuple(chain.from_iterable(known.images.values()))
-    return needs_of(images) - USUAL
+    of_spec = Needs(modules=POLICY_AGENT_MODULES) if policy_agent_entry(known.in_force.spec) else Needs()
+    return (needs_of(images) | of_spec) - USUAL
 
 
 def _control_plane_targets(known: Knowledge, host: HostView) -> list[tuple[str, int]]:

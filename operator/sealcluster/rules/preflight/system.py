@@ -9,7 +9,9 @@ from collections.abc import Iterator
 
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
-from sealcluster.core.images.needs import CONTROLLERS, MODULES, OUR_PATHS, PATHS, USUAL, declared, malformed, needs_of
+from sealcluster.core.images.builtin import DEFAULT_NETWORK, POLICY_AGENT
+from sealcluster.core.images.needs import CONTROLLERS, MODULES, OUR_PATHS, PATHS, POLICY_AGENT_MODULES, USUAL, declared, malformed, needs_of
+from sealcluster.core.network.network_plugins import policy_agent_entry
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.kubeadm.kubeadm_inputs import proxy_mode
 from sealcluster.rules.preflight.commands import how_to_get_modules
@@ -74,9 +76,9 @@ def _check_kernel_modules(view: ClusterView, host: HostView, facts: HostFacts) -
     """Check that the host has the kernel modules. Modules that no image declares are only a warning."""
     needed: frozenset[str] = frozenset()
     if facts.modules_missing:
-        needed = facts.modules_missing & declared(view.desired_images(host), MODULES)
+        needed = facts.modules_missing & _needed_modules(view, host)
     missing = sorted(needed or facts.modules_missing)
-    yield Check(
+    check = Check(
         host.name,
         "kernel-modules",
         ok=not missing,
@@ -85,6 +87,28 @@ def _check_kernel_modules(view: ClusterView, host: HostView, facts: HostFacts) -
         message=f"kernel modules not found: {', '.join(missing)}",
         remedy=how_to_get_modules(facts, needed=bool(needed)),
     )
+    yield _naming_policy_agent(view, check, needed)
+
+
+def _needed_modules(view: ClusterView, host: HostView) -> frozenset[str]:
+    """Return the kernel modules without which an image that stays in the cluster cannot work."""
+    removed = {entry.name for entry in view.spec.images if entry.is_removed}
+    of_images = declared((image for image in view.desired_images(host) if image.name not in removed), MODULES)
+    return of_images | POLICY_AGENT_MODULES if policy_agent_entry(view.spec) else of_images
+
+
+def _naming_policy_agent(view: ClusterView, check: Check, lacking: frozenset[str]) -> Check:
+    """Return the check, with the way to do without the agent for NetworkPolicies if the host lacks modules only for that."""
+    entry = policy_agent_entry(view.spec)
+    if entry is None or not lacking or not lacking <= POLICY_AGENT_MODULES:
+        return check
+    way = f"set mode: Remove for {entry.name} in spec.images"
+    if not view.state.inventory:
+        way += f", or with `run` name {DEFAULT_NETWORK} among the images"
+    return check._replace(
+        message=f"{check.message}, so it cannot run {POLICY_AGENT}, and its pods would ignore NetworkPolicies",
+        remedy=f"{check.remedy}; for a cluster that enforces no NetworkPolicy, {way}",
+    )
 
 
 def _check_forbidden_modules(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
@@ -92,9 +116,9 @@ def _check_forbidden_modules(view: ClusterView, host: HostView, facts: HostFacts
     if not facts.modules_forbidden:
         return
     modules = sorted(facts.modules_forbidden)
-    needed = declared(view.desired_images(host), MODULES).intersection(modules)
+    needed = _needed_modules(view, host).intersection(modules)
     obstacles = sorted({obstacle for module in modules for obstacle in facts.modules_forbidden[module]})
-    yield Check(
+    check = Check(
         host.name,
         "kernel-modules-forbidden",
         ok=False,
@@ -103,6 +127,7 @@ def _check_forbidden_modules(view: ClusterView, host: HostView, facts: HostFacts
         message=f"the host forbids loading kernel modules: {', '.join(modules)}",
         remedy=", and ".join(_HOW_TO_ALLOW.get(obstacle, f"comment out the line {obstacle}") for obstacle in obstacles),
     )
+    yield _naming_policy_agent(view, check, needed)
 
 
 def _check_cgroup_controllers(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:

@@ -54,6 +54,37 @@ def test_a_declared_module_refuses_the_host_and_the_remedy_names_its_package(sys
     assert remedy in found.remedy
 
 
+def with_agent(**entry):
+    return {"images": [{"name": "x", "ref": "kubernetes:v1.34.3"}, {"name": "policies", "ref": "kube-network-policies:v1.1.3", **entry}]}
+
+
+@pytest.mark.parametrize("module", sorted(needs.POLICY_AGENT_MODULES))
+@pytest.mark.parametrize("check", ["kernel-modules", "kernel-modules-forbidden"])
+def test_a_kernel_that_cannot_run_the_policy_agent_is_refused_before_its_image_is_loaded(check, module):
+    lack = {"modules_missing": frozenset({module})} if check == "kernel-modules" else {"modules_forbidden": {module: ("modprobe.d",)}}
+    found = failed({}, with_agent(), **lack, **ROCKY)[check]
+    assert (found.blocks, found.value) == (True, module)
+    assert "cannot run kube-network-policies" in found.message
+    assert "set mode: Remove for policies" in found.remedy
+
+
+def test_the_agent_is_not_blamed_for_the_modules_of_others():
+    found = failed(NETFILTER, with_agent(), **NO_NETFILTER)["kernel-modules"]
+    assert "policies" not in found.message + found.remedy
+
+
+def test_an_image_that_is_to_be_removed_needs_no_module():
+    before = cluster({}, with_agent(mode="Remove"), modules_missing=frozenset({"nft_queue"}))
+    agent = ImageInfo("kube-network-policies:v1.1.3", "policies", "sha256:2", "amd64", "application", labels={needs.MODULES: "nft_queue"})
+    found = preflight(replace(before, images={"amd64": (*before.images["amd64"], agent)}))
+    assert [check.blocks for check in found if check.id == "kernel-modules" and check.host == "w1"] == [False]
+
+
+def test_the_policy_agent_declares_only_what_its_hosts_are_asked_for():
+    labels = yaml.safe_load(load_recipe(ref="kube-network-policies").paths["image.yaml"].read_text())["labels"]
+    assert set(labels[needs.MODULES].split()) <= needs.POLICY_AGENT_MODULES
+
+
 def test_what_no_image_declares_is_a_warning():
     found = failed(**NO_NETFILTER, read_only=frozenset({"/usr/bin"}), default_routes=())
     assert {name: check.blocks for name, check in found.items()} == {"kernel-modules": False, "writable": False, "service-route": False}

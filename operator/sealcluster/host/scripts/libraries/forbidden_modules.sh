@@ -6,6 +6,20 @@ modprobe_rules() {
 		usr/local/lib/modprobe.d/*.conf lib/modprobe.d/*.conf) | cut -d : -f 1,2 | sed 's#^#/#' | grep .
 }
 
+# is_configured_out <module> <release>: succeeds if the kernel shows its configuration, and that lacks the module.
+# It knows those that kube-network-policies needs, which kernels for containers and small VMs often go without.
+is_configured_out() {
+	case $1 in
+	nft_ct) kernel_option=NFT_CT ;;
+	nft_queue) kernel_option=NFT_QUEUE ;;
+	nfnetlink_queue) kernel_option=NETFILTER_NETLINK_QUEUE ;;
+	nf_conntrack_netlink) kernel_option=NETFILTER_NETLINK_GLUE_CT ;; # the part of it that tells the queue of connections
+	*) return 1 ;;
+	esac
+	{ gzip -d -c "$R/proc/config.gz" || cat "$R/boot/config-$2"; } 2>/dev/null |
+		awk -F = -v option="CONFIG_$kernel_option" '$1 == option { found = 1 } END { exit found || !NR }'
+}
+
 # module_obstacles <module>: prints one obstacle a line, as FILE:LINE or as the name of a setting.
 module_obstacles() {
 	load_steps=$(modprobe -n -v "$1")

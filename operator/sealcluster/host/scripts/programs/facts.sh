@@ -339,8 +339,8 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 		overlay) grep -qw overlay "$R/proc/filesystems" && continue ;;
 		br_netfilter) [ -e "$R/proc/sys/net/bridge/bridge-nf-call-iptables" ] && continue ;;
 		nf_conntrack) [ -e "$R/proc/sys/net/netfilter/nf_conntrack_max" ] && continue ;;
-		# Without the index, as in a container, nothing tells whether any other module is built in or would be loaded on demand.
-		*) [ -e "$index.dep" ] || continue ;;
+		# Without the index, as in a container, only the kernel's configuration can tell that it lacks any other module.
+		*) [ -e "$index.dep" ] || is_configured_out "$module" "$release" || continue ;;
 		esac
 		if command -v modprobe >/dev/null 2>&1; then
 			modprobe -n -q "$module" 2>/dev/null && unloaded="$unloaded $module"
