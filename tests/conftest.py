@@ -7,6 +7,8 @@ import os
 import pytest
 from hypothesis import settings
 
+from sealcluster.ssh import user_config
+
 pytest_plugins = [
     "needs",
     "labkit.images",
@@ -26,6 +28,9 @@ os.environ["SEALCLUSTER_MIRROR"] = "http://127.0.0.1:1"
 
 # Nor may a test offer the keys of whoever runs it.
 os.environ.pop("SSH_AUTH_SOCK", None)
+
+# Nor may it trust the hosts that this machine knows.
+user_config.GLOBAL_KNOWN_HOSTS = ()
 
 # The time of an example says more about what else the computer does than about our code.
 settings.register_profile("shared computer", deadline=None)

@@ -6,6 +6,7 @@ Checks use kubectl or the API, and none of SealCluster's own code for observing 
 import base64
 import http.client
 import json
+import os
 import subprocess
 import sys
 import time
@@ -84,10 +85,18 @@ class Site:
         row: dict[str, Any] = {"name": name, "address": machine.address, "port": machine.port, "roles": [role]}
         return row if machine.user == SUDO_USER else {**row, "ssh": {"user": machine.user}}
 
+    def environment(self) -> dict[str, str]:
+        """Returns the variables for a command. Labs reuse addresses with new keys, so it gets a home in which ssh knows no host."""
+        config = self.folder / ".ssh/config"
+        if not config.exists():
+            config.parent.mkdir(parents=True, exist_ok=True)
+            config.write_text("GlobalKnownHostsFile none\n")
+        return {**os.environ, "HOME": str(self.folder)}
+
     def cli(self, *words: str, timeout: float = 600, check: bool = True) -> subprocess.CompletedProcess[str]:
         """Runs `sealcluster …` and prints its output."""
         command = [str(Path(sys.executable).parent / "sealcluster"), *words]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=timeout, check=False)
+        done = subprocess.run(command, env=self.environment(), capture_output=True, text=True, timeout=timeout, check=False)
         print(done.stdout, done.stderr, sep="\n")  # noqa: T201 - pytest shows it when a test fails
         if check and done.returncode != 0:
             raise AssertionError(f"{' '.join(words[:2])} ended with {done.returncode}: {done.stderr[-3000:]}")

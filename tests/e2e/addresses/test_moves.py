@@ -132,7 +132,7 @@ def test_one_host_by_name_behind_a_jump_host_with_a_key_of_the_agent_moves(site,
             f"Host one\n HostName one.lab.test\n User ops\n Port 2222\n ProxyJump gate\nHost gate\n HostName {jump.address}\n User ops\n"
         )
 
-    config.parent.mkdir()
+    config.parent.mkdir(exist_ok=True)
     describe_network()
     monkeypatch.setenv("HOME", str(here.folder))
     monkeypatch.setenv("SSH_AUTH_SOCK", ssh_agent)

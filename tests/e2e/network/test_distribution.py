@@ -33,7 +33,7 @@ def distribute(here, image, masters, workers=()):
     file.write_text(yaml.safe_dump(document))
     command = [str(Path(sys.executable).parent / "sealcluster"), "apply", "-f", str(file), *here.flags()]
     with (here.folder / f"{len(machines)}.log").open("wb") as log:
-        process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT)
+        process = subprocess.Popen(command, env=here.environment(), stdout=log, stderr=subprocess.STDOUT)
         here.commands.append(process)
         wait_for("all parts on all machines", lambda: all(times(machine, "rootfs-parts") for machine in machines), 400)
         process.kill()

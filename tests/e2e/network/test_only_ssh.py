@@ -45,10 +45,10 @@ def document(site, version):
 
 
 @contextmanager
-def proxy(*words):
+def proxy(site, *words):
     """Yields the cluster behind `sealcluster proxy`."""
     command = [str(Path(sys.executable).parent / "sealcluster"), "proxy", *words]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+    with subprocess.Popen(command, env=site.environment(), stdout=subprocess.PIPE, text=True) as process:
         try:
             kubeconfig = Path(process.stdout.readline().strip())
             assert "server: https://127.0.0.1:" in kubeconfig.read_text()
@@ -72,7 +72,7 @@ def test_the_command_line_creates_upgrades_and_resets_a_cluster(site):
     assert "is ready" in here.apply(document(here, PREVIOUS)).stderr
     assert_shut_out(here)
     here.cli("status", *state)
-    with proxy(*state) as cluster:
+    with proxy(here, *state) as cluster:
         assert kubelets(cluster) == dict.fromkeys(HOSTS, PREVIOUS)
         here.apply(document(here, KUBERNETES), timeout=900)
         assert kubelets(cluster) == dict.fromkeys(HOSTS, KUBERNETES)
@@ -90,5 +90,7 @@ def test_the_operator_creates_a_cluster(managed):
     here.apply(document(here.site, KUBERNETES))
     here.ready()
     assert_shut_out(here.site)
-    with proxy("--kubeconfig", str(here.plane.kubeconfig), "-n", here.namespace, "--state", str(here.site.folder / "state")) as cluster:
+    with proxy(
+        here.site, "--kubeconfig", str(here.plane.kubeconfig), "-n", here.namespace, "--state", str(here.site.folder / "state")
+    ) as cluster:
         assert cluster.ready_nodes() == set(HOSTS)

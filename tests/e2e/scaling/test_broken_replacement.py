@@ -54,7 +54,7 @@ def test_the_old_worker_keeps_its_pods_until_pods_work_on_the_new_one(site, limi
     manifest.write_text(yaml.safe_dump(exchanged))
     with log.open("w") as output:
         words = [str(Path(sys.executable).parent / "sealcluster"), "apply", "-f", str(manifest), "--yes", *here.flags()]
-        command = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+        command = subprocess.Popen(words, env=here.environment(), stdin=subprocess.DEVNULL, stdout=output, stderr=output)
     here.commands.append(command)
     try:
         wait_for("the join", lambda: command.poll() is not None or new.exec(f"test -e {JOINED}", check=False).returncode == 0, 600)

@@ -10,7 +10,6 @@ import pytest
 
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.ports import Bastion, Credentials, HostKeyPolicy, HostTarget
-from sealcluster.ssh import user_config
 from sealcluster.ssh.host_keys import line_of
 from sealcluster.ssh.pool import Pool
 from sealcluster.ssh.settings import SshSettings
@@ -93,7 +92,6 @@ class Desk:
 @pytest.fixture
 async def desk(tmp_path, monkeypatch):
     monkeypatch.setenv("HOME", str(tmp_path))
-    monkeypatch.setattr(user_config, "GLOBAL_KNOWN_HOSTS", ())
     (tmp_path / ".ssh").mkdir()
     desk = Desk(tmp_path)
     yield desk

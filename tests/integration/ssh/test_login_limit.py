@@ -7,7 +7,6 @@ import asyncssh
 import pytest
 
 from sealcluster.core.ports import Bastion, Credentials, HostTarget
-from sealcluster.ssh import user_config
 from sealcluster.ssh.login_limit import AT_ONCE
 from sealcluster.ssh.pool import Pool
 from sealcluster.ssh.settings import SshSettings
@@ -39,7 +38,6 @@ class Gate:
 @pytest.fixture
 async def gate(tmp_path, monkeypatch):
     monkeypatch.setenv("HOME", str(tmp_path))
-    monkeypatch.setattr(user_config, "GLOBAL_KNOWN_HOSTS", ())
     keys = {"server_host_keys": [asyncssh.generate_private_key("ssh-ed25519")]}
     server = await asyncssh.create_server(Open, "127.0.0.1", 0, max_startups=None, **keys)  # it stands for all hosts
     gate = Gate(server.get_port())
