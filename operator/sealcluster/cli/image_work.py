@@ -23,6 +23,7 @@ from sealcluster.cli.input.registry_logins import WorkstationLogins
 from sealcluster.cli.options import Format, RegistryOptions
 from sealcluster.cli.output import images as output
 from sealcluster.cli.output.heartbeat import Heartbeat
+from sealcluster.cli.output.terminal import echo
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import SealError, invalid_spec
 from sealcluster.core.images.builtin import DEFAULT_NETWORK, ChartScan, Origin, is_built_in, is_chart, newest_release
@@ -279,4 +280,4 @@ async def _steps(service: ImageService, auth: PullAuth, root: str, oldest: str) 
 
 
 def _report(line: str) -> None:
-    typer.echo(line, err=True)
+    echo(line, err=True)

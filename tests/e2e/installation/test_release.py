@@ -67,7 +67,7 @@ def test_the_quickstart_makes_a_cluster_from_a_release(site):
     describe("shop", target)
     without_tls = f"helm install --plain-http --set operator.insecureRegistries={{{here.registry.address}}}"
     names = [
-        (f"{before}demo{after}", f"{before}shop{after}") for before, after in (("", ".yaml"), ("sealcluster/", ""), ("", "-kubeconfig"))
+        (f"{before}demo{after}", f"{before}shop{after}") for before, after in (("", ".yaml"), ("sealcluster/", ""), ("kubeconfig ", ""))
     ]
     _push, install = section_blocks("operator.md", "Install with Helm")[:2]
     commands = install.replace(*registry).replace("helm install", without_tls) + shown("kubectl create namespace", *names)

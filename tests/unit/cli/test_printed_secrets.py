@@ -1,5 +1,6 @@
 """A secret that the shell redirects into a file is for the file's owner alone."""
 
+import asyncio
 import errno
 import io
 import os
@@ -10,6 +11,7 @@ from contextlib import redirect_stdout
 
 import pytest
 
+from sealcluster.cli.commands.ui import serve
 from sealcluster.cli.output.terminal import print_secret
 from sealcluster.core.errors import TerminalError
 
@@ -31,6 +33,17 @@ def test_a_redirected_kubeconfig_is_private_whatever_the_umask_and_the_former_mo
     )
     assert admin.read_text() == personal.read_text() == (cli.state / "default/kubeconfig").read_text()
     assert (mode_of(admin), mode_of(personal)) == (0o600, 0o600)
+
+
+async def test_the_redirected_address_of_the_live_page_is_private(tmp_path):
+    with (file := tmp_path / "address").open("w") as stream, redirect_stdout(stream):
+        file.chmod(0o644)
+        page = asyncio.create_task(serve(None, 0, browser=False))
+        while not (file.read_text() or page.done()):
+            await asyncio.wait([page], timeout=0.01)
+        page.cancel()
+        await asyncio.wait([page])
+    assert (file.read_text().startswith("http://127.0.0.1:"), mode_of(file)) == (True, 0o600)
 
 
 @pytest.mark.parametrize("mode", [0o644, 0o640, 0o602, 0o600])
