@@ -348,14 +348,11 @@ class ObservedCluster:
     @cached_property
     def redundant(self) -> bool:
         """True if the registry has copies and CoreDNS is kept on two hosts, so that the loss of one host stops neither pulls nor DNS.
-        New clusters are redundant. One of an earlier release becomes so only when a further host is given the role registry."""
-        is_new = not (self.state.init.attempt or self.initialized or self.rebuilding or self.adopted)
-        return self.state.redundant or is_new or self._gains_registry_host()
-
-    def _gains_registry_host(self) -> bool:
-        named = [h for h in self.hosts.values() if h.spec is not None and "registry" in h.roles]
-        is_added = any(h.entry is None or "registry" not in h.entry.roles for h in named)
-        return self.initialized and not self.adopted and len(named) > 1 and is_added
+        New clusters are redundant. One of an earlier release becomes so with its next change, and an adopted one once all hosts are converted."""
+        if self.adopted or any(host.foreign for host in self.hosts.values()):
+            return False
+        is_new = not (self.state.init.attempt or self.initialized or self.rebuilding)
+        return self.state.redundant or is_new
 
     @property
     def registry(self) -> HostView | None:

@@ -343,6 +343,8 @@ class Engine:
         # A cluster of an earlier release begins to keep its images on hosts only when a person asks for something anyway.
         if not record.keeps_images and (self._was_retried or is_change(record, acceptable.spec)):
             record = replace(record, keeps_images=True)
+        if not record.redundant and is_change(record, acceptable.spec):  # a retry is not enough, because a pod of CoreDNS may move
+            record = replace(record, redundant=True)
         return with_accepted(record, acceptable.spec)
 
     def _failing_spec(self) -> SealClusterSpec | None:

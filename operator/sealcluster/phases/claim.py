@@ -17,7 +17,7 @@ from sealcluster.rules.hosts.bootstrap import reserved_ports
 from sealcluster.rules.network.firewall import wait_before_claims
 from sealcluster.rules.preflight.checks import excluded, preflight
 from sealcluster.rules.preflight.reach import after_port_tests
-from sealcluster.rules.records.inventory import current_entry, new_entry, with_entry
+from sealcluster.rules.records.inventory import current_entry, new_entry
 
 CLAIM = ActionType("claim", "claim", Stops.NOTHING)
 # A host may get another address at any time, and leave the spec right afterwards. Only its record changes then.
@@ -79,7 +79,7 @@ async def _update_entry(context: Context, view: ClusterView, host: HostView) -> 
     entry = current_entry(view, host)
 
     def update(state: StateRecord) -> StateRecord:
-        return with_entry(view, state, entry) if host.name in state.inventory else state
+        return state.with_host(entry) if host.name in state.inventory else state
 
     await context.executor.update_state(update)
 
@@ -90,9 +90,9 @@ async def _claim(context: Context, view: ClusterView, host: HostView) -> None:
     if _is_back_after_loss(view, host):
         entry = entry.with_departure(Departure.REQUESTED if _was_released(view, host) else Departure.REJOIN)
     if _is_blank_again(view, host):
-        await context.executor.update_state(lambda state: with_entry(view, state.with_machine_lost(host.name), entry))
+        await context.executor.update_state(lambda state: state.with_machine_lost(host.name).with_host(entry))
     elif view.state.inventory.get(host.name) != entry:
-        await context.executor.update_state(lambda state: with_entry(view, state, entry))
+        await context.executor.update_state(lambda state: state.with_host(entry))
     if entry.preparing and host.entry is not None and not host.entry.preparing:
         return  # a host on record was not searched for leftovers; with the mark, its next observation does that
     cluster_id = view.state.cluster_id

@@ -85,7 +85,7 @@ def test_adopt_undo_and_convert(site, limit, make):
     assert [journal(machine).count(("done", "update")) for machine in machines] == [1] * len(names), "one drain each"
     assert all(map(foreign.has_flag, machines[: len(CONTROL_PLANE)]))
     left = "dpkg-query -W kubelet containerd; ls /usr/bin/image-cri-shim /etc/systemd/system/k8s-*; grep -c -e sealos.hub /etc/hosts"
-    assert {machine.exec(left, check=False).stdout for machine in machines} == {b"1\n"}
+    assert {machine.exec(left, check=False).stdout for machine in machines} == {b"%d\n" % len(CONTROL_PLANE)}
     if make is by_kubeadm:
         foreign.use_mirror(spare, machines[0], ["mirror.example:5000"])  # the mirror lacks the new Kubernetes
         machines[-1].exec("grep max-open-files /etc/default/kubelet && grep /var/lib/images /etc/containerd/config.toml")

@@ -15,6 +15,7 @@ from sealcluster.phases.distribute_registry import COPY
 from sealcluster.phases.init_control_plane import KUBEADM_INIT
 from sealcluster.phases.join_control_plane import JOIN
 from sealcluster.phases.keep_images import KeepImages
+from sim.creation.test_adoption import BUILT_IN, adopt, adopted, with_names
 from sim.simulate import cluster, simulate
 from simulator.model import content_ops, etc_hosts
 from simulator.model.images import FLANNEL, ROOTFS
@@ -170,7 +171,7 @@ def test_a_named_registry_host_is_the_only_one_and_the_condition_says_when_it_is
 
 
 @pytest.mark.parametrize("named", [(), pytest.param(("m1", "m2"), marks=pytest.mark.thorough)])
-def test_a_cluster_of_an_earlier_release_is_left_alone_until_hosts_get_the_role(monkeypatch, named):
+def test_a_cluster_of_an_earlier_release_is_left_alone_until_its_next_change(monkeypatch, named):
     async def scenario(sim):
         with monkeypatch.context() as earlier:
             earlier.setattr(ObservedCluster, "redundant", False)
@@ -183,12 +184,27 @@ def test_a_cluster_of_an_earlier_release_is_left_alone_until_hosts_get_the_role(
         assert (addresses(sim, "m3"), sim.kube.dns_evictions) == (["m1"], 0)
 
         sent = uploads(sim)
-        await sim.apply(cluster(*HOSTS[:3], roles=dict.fromkeys(HOSTS[:3], BOTH)))
+        edit = {"roles": dict.fromkeys(HOSTS[:3], BOTH)} if named else {"certificates": {"extraSANs": ["api.example"]}}
+        await sim.apply(cluster(*HOSTS[:3], **edit))
         assert (list(registries(sim)), addresses(sim, "m3")) == (["m1", "m2", "m3"],) * 2
         assert len(set(sim.kube.dns_nodes)) == 2
         assert sent == set()
 
     simulate(cluster(*HOSTS[:3], roles=dict.fromkeys(named, BOTH)), scenario)
+
+
+def test_an_adopted_cluster_gets_its_copies_with_the_conversion():
+    async def scenario(sim):
+        await adopt(sim, *HOSTS)
+        await sim.settled()
+        sim.kube.dns_nodes = ["m1", "m1"]
+        await asyncio.sleep(300)
+        assert sim.kube.dns_nodes == ["m1", "m1"], "an adoption restarts nothing"
+        await sim.apply(with_names(adopted(*HOSTS, images=BUILT_IN)))
+        assert (list(registries(sim)), addresses(sim, "w1")) == (["m1", "m2", "m3"],) * 2
+        assert len(set(sim.kube.dns_nodes)) == 2
+
+    simulate(cluster(*HOSTS), scenario)
 
 
 @pytest.mark.parametrize(("taint", "effect"), [("not-ready", "NoExecute"), ("network-unavailable", "NoSchedule")])

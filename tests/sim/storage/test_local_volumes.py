@@ -167,6 +167,29 @@ def test_a_volume_holds_a_deletion_while_the_api_or_its_host_is_out_of_sight():
 
 
 @pytest.mark.thorough
+def test_without_the_api_a_volume_holds_a_deletion_over_a_retry_and_a_restart_until_it_is_given_up():
+    async def scenario(sim):
+        await with_volume(sim, path="/var/lib/kubelet/volumes/data")
+        sim.work()
+        sim.submit(cluster(*HOSTS), deleting=True)
+        await stalled(sim, Reason.DATA_IN_THE_WAY)
+        sim.workloads.failing = True
+        sim.submit(cluster(*HOSTS), deleting=True, retry="now")
+        await asyncio.sleep(3 * MINUTE)
+        assert not any("clean" in steps for steps in sim.work().values()), "after a retry"
+        await sim.operators[-1].kill()
+        sim.start()
+        await asyncio.sleep(3 * MINUTE)
+        assert not any("clean" in steps for steps in sim.work().values()), "after a restart"
+
+        problem = await stalled(sim, Reason.DATA_IN_THE_WAY)
+        sim.submit(cluster(*HOSTS), deleting=True, annotations={ACKNOWLEDGE_DATA_ANNOTATION: problem.remedy.rpartition("=")[2]})
+        await sim.until(lambda report: report.released)
+
+    simulate(cluster(*HOSTS), scenario)
+
+
+@pytest.mark.thorough
 def test_pods_that_cannot_move_are_named_and_the_only_worker_is_not_said_to_be_drained():
     away = "these pods are away while w1 is drained, because their volumes are only there: default/db"
 

@@ -4,7 +4,6 @@ from dataclasses import replace
 
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images.resolved import image_set
-from sealcluster.core.state import StateRecord
 from sealcluster.core.state.hosts import InventoryEntry
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.hosts.environment import host_env
@@ -72,15 +71,6 @@ def _is_or_was_registry_host(view: ClusterView, host: HostView, entry: Inventory
     """
     served_before = entry.registry if view.redundant else host.done("registry")
     return served_before or any(other.name == host.name for other in view.registry_hosts)
-
-
-def with_entry(view: ClusterView, state: StateRecord, entry: InventoryEntry) -> StateRecord:
-    """Return the state record with this entry.
-
-    It also records that the cluster is redundant, because the edit that makes it so cannot be seen afterwards.
-    """
-    redundant = state.redundant or (view.initialized and view.redundant)
-    return replace(state.with_host(entry), redundant=redundant)
 
 
 def clean_scripts(view: ClusterView, host: HostView) -> tuple[str, ...]:

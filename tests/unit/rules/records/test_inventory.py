@@ -5,10 +5,10 @@ from dataclasses import replace
 from sealcluster.core.images.resolved import ImageInfo
 from sealcluster.core.state.etcd import RestoreRecord
 from sealcluster.core.state.hosts import InventoryEntry
-from sealcluster.rules.records.inventory import clean_env, current_entry, new_entry, with_entry
+from sealcluster.rules.records.inventory import clean_env, current_entry, new_entry
 from tables import table
 from unit.core.views import spec, view
-from unit.rules.installed import BLANK, IN_MAINTENANCE, NEW_CLUSTER, OUTDATED, THREE_SERVERS, ask, combined, kubernetes, view_of
+from unit.rules.installed import BLANK, IN_MAINTENANCE, OUTDATED, THREE_SERVERS, ask, kubernetes, view_of
 
 IMAGE_ENV = {"criData": "/var/lib/containerd", "registryData": "/var/lib/registry", "registryPassword": "passw0rd"}
 
@@ -102,20 +102,3 @@ NOT_JOINED = {"ran": {"kubeadm-join": None, "kubeadm-init": None}, "manifests": 
 def test_the_mark_of_a_preparation_counts_until_kubeadm_has_begun(name, host, preparing):
     view = view_of({name: NOT_JOINED | {"entry": {"preparing": True}}}, {name: host})
     assert view.hosts[name].preparing is preparing
-
-
-REGISTRY_ROLE = {"spec": {"roles": ["worker", "registry"]}}
-
-
-@table(
-    "situation, redundant",
-    {
-        "a cluster of an earlier release": ({}, False),
-        "it gets a second registry host": ({"w1": REGISTRY_ROLE, "w2": REGISTRY_ROLE}, True),
-        "a new cluster leaves that to its init": (NEW_CLUSTER, False),
-        "its init has recorded it": (combined(NEW_CLUSTER, {"state": {"redundant": True}}), True),
-    },
-)
-def test_an_entry_records_that_the_registry_has_copies(situation, redundant):
-    here = view_of(situation)
-    assert with_entry(here, here.state, ENTRY) == replace(here.state.with_host(ENTRY), redundant=redundant)
