@@ -83,6 +83,17 @@ def test_netplan_and_needrestart_leave_it_ready_and_the_pods_in_place(server):
     assert server.run(pods) == before
 
 
+def test_a_restart_of_networkd_spares_the_routes_and_rules_of_a_pod_network(server):
+    default_route = server.run("ip route show default")
+    device = default_route[default_route.index("dev") + 1]
+    route, rule = f"198.51.100.0/24 dev {device} proto bird", "fwmark 0x7357 table 7357"
+    server.run(f"ip route add {route} && ip rule add {rule}")
+    server.run(f"systemctl restart systemd-networkd && /usr/lib/systemd/systemd-networkd-wait-online --interface {device}")
+    assert server.run("ip route show 198.51.100.0/24") != []
+    assert server.run("ip rule show table 7357") != []
+    server.run(f"ip route del {route} && ip rule del {rule}")
+
+
 def test_it_is_ready_after_a_power_cut_although_cloud_init_rewrites_the_hosts_file(server):
     server.run("echo '192.0.2.1 by-hand' >>/etc/hosts && sync /etc/hosts")
     written = server.write("confirmed")

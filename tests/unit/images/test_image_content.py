@@ -20,6 +20,7 @@ PLACES = {
 FIRST_REVISION = {
     "scripts/wait-for-mounts.sh": 5,
     "etc/registry_pull.yml": 5,
+    "etc/networkd.conf": 7,
     **{f"/etc/systemd/system/registry-pull.{kind}": 5 for kind in ("service", "socket")},
 }
 NOT_ALWAYS_THERE = "$drop_in"

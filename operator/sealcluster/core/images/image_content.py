@@ -53,6 +53,7 @@ FILES = (
     Item("kubelet", "/etc/systemd/system/kubelet.service.d/10-kubeadm.conf", "etc/10-kubeadm.conf", compared=True),
     Item("kubelet", "/etc/crictl.yaml", "etc/crictl.yaml"),
     Item("kubelet", "/etc/NetworkManager/conf.d/90-kubernetes.conf", "etc/network-manager.conf"),
+    Item("kubelet", "/etc/systemd/networkd.conf.d/90-kubernetes.conf", "etc/networkd.conf"),
     Item("kubelet", MODULES_FILE, "etc/modules.conf"),
     Item("kubelet", SYSCTL_FILE),
     Item("cri", "/usr/bin/*", "cri/bin/*", PROGRAM_MODE, compared=True),
