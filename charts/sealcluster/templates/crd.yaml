@@ -1225,8 +1225,9 @@ spec:
                       5003, or the next port that the spec does not use. If you change it later, pulls fail until the hosts
                       have followed.'
                   push:
-                    description: 'Open, the default: the login of the Secret NAME-registry can push to `port`, over plain
-                      HTTP. Closed: that port refuses every login. Closed takes effect once all hosts pull over TLS.'
+                    description: 'Who can push to `port`, over plain HTTP, with the login of the Secret NAME-registry. Default:
+                      only the registry host itself, at 127.0.0.1, as through an SSH tunnel. Open: other machines too. Closed:
+                      nobody, and other logins are deleted. The port is open until all hosts pull over TLS.'
                     enum:
                     - Open
                     - Closed

@@ -131,8 +131,9 @@ class Registry(ApiModel):
     use. If you change it later, pulls fail until the hosts have followed."""
 
     push: Push | None = None
-    """Open, the default: the login of the Secret NAME-registry can push to `port`, over plain HTTP. Closed: that port refuses every login.
-    Closed takes effect once all hosts pull over TLS."""
+    """Who can push to `port`, over plain HTTP, with the login of the Secret NAME-registry. Default: only the registry host itself, at
+    127.0.0.1, as through an SSH tunnel. Open: other machines too. Closed: nobody, and other logins are deleted. The port is open until all
+    hosts pull over TLS."""
 
     distribution: Distribution = Distribution.SYNC
     """How the content of the images reaches the hosts. Sync: SealCluster sends the registry host only the content that it lacks, and the
