@@ -71,7 +71,7 @@ def detailed_conditions(
         first = min(found, key=lambda p: not p.terminal)
         more = f" (and {len(found) - 1} more)" if len(found) > 1 else ""
         bad = ConditionValue.true if kind is C.DRIFTED else ConditionValue.false  # the only condition that is good when False
-        details[kind] = bad(first.reason, f"{first.message}; {first.remedy}{more}")
+        details[kind] = bad(first.reason, f"{first.message}{more}; {first.remedy}")
     return details
 
 

@@ -82,6 +82,7 @@ def first_blocker(problems: tuple[Problem, ...]) -> Cause | None:
     """Return the most important problem that needs a person, with its remedy, or None.
 
     A fault comes before a wait for an approval or the like, and a problem of the whole cluster before that of one host.
+    The remedy comes last, because it may end with a command that people copy.
     """
     terminal = [p for p in problems if p.terminal]
     if not terminal:
@@ -89,4 +90,4 @@ def first_blocker(problems: tuple[Problem, ...]) -> Cause | None:
     terminal.sort(key=lambda p: (CATALOGUE[p.reason].nature is Nature.AWAITED, not p.cluster))
     more = f" (and {len(terminal) - 1} more)" if len(terminal) > 1 else ""
     remedy = f"; {terminal[0].remedy}" if terminal[0].remedy else ""
-    return Cause(terminal[0].reason, f"{terminal[0].message}{remedy}{more}")
+    return Cause(terminal[0].reason, f"{terminal[0].message}{more}{remedy}")

@@ -85,7 +85,7 @@ def test_a_condition_is_shown_if_it_needs_attention_and_says_something_new(other
     ("ready", "summary"),
     [
         (not_ready(f"{REFUSED} (attempt 3, next in 8 s)"), ""),
-        (not_ready(f"{REFUSED}; start sshd (and 1 more)"), ""),
+        (not_ready(f"{REFUSED} (and 1 more); start sshd"), ""),
         (not_ready("a PDB blocks the drain", "DrainBlocked"), "DrainBlocked: a PDB blocks the drain"),
         (not_ready("joining workers", "Provisioning"), "joining workers"),
     ],

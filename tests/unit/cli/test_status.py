@@ -139,7 +139,7 @@ def test_watch_on_a_terminal(height):
     assert "more lines" not in left
     assert "conditions" in left
     assert text.rindex("\x1b[?25h") > text.rindex("\x1b[?25l")
-    assert all(len(re.sub(r"\x1b\[[0-9;?]*[A-Za-z]", "", line)) <= 60 for line in text.splitlines())
+    assert all(len(re.sub(r"\x1b\[[0-9;?]*[A-Za-z]", "", line)) <= 60 for line in during.splitlines())
 
 
 def test_the_same_text_is_printed_once(capsys):
@@ -164,3 +164,10 @@ def test_a_failed_step_is_not_marked_as_running():
     assert tree(status, ())[1:] == ["   ├─ ! pull images: not in the store", "   └─ ▸ make authorities: none"]
     healed = status.model_copy(update={"conditions": ()})
     assert tree(healed, ())[1] == "   ├─ ▸ pull images: not in the store"
+
+
+def test_the_last_text_of_a_watch_keeps_a_command_that_is_wider_than_the_terminal():
+    line, out = "remedy: kubectl annotate sealcluster " + "x" * 60, io.StringIO()
+    with terminal_screen(Console(file=out, force_terminal=True, color_system=None, width=40, height=10)) as draw:
+        draw([line])
+    assert line in out.getvalue()

@@ -11,6 +11,7 @@ from sealcluster.api.reasons.catalog import CATALOGUE
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.status.builder import make_status
 from sealcluster.status.conditions import summarize
+from sealcluster.status.problems import first_blocker
 from sealcluster.status.report import make_report
 from unit.core.situations import image
 from unit.core.views import BY_NAME, host, running_view, spec, view
@@ -29,7 +30,12 @@ def test_a_condition_shows_the_first_problem_with_its_remedy_and_counts_the_othe
         Problem(Reason.DISK_FULL, "w2: 3 MiB free", "w2", "preflight", "free space"),
     )
     shown = result.assessment.details[ConditionType.PREFLIGHT_PASSED]
-    assert (shown.reason, shown.message) == (Reason.CLOCK_SKEW, "w1: clock is 60 s ahead; run chrony (and 1 more)")
+    assert (shown.reason, shown.message) == (Reason.CLOCK_SKEW, "w1: clock is 60 s ahead (and 1 more); run chrony")
+
+
+def test_the_summary_of_several_problems_ends_with_the_remedy_so_that_its_command_can_be_copied():
+    problems = tuple(Problem(Reason.DISK_FULL, f"{name} is full", name, remedy="run: clean up", terminal=True) for name in ("w1", "w2"))
+    assert first_blocker(problems).message == "w1 is full (and 1 more); run: clean up"
 
 
 @pytest.mark.parametrize(

@@ -55,7 +55,7 @@ def terminal_screen(console: Console) -> Iterator[Screen]:
             yield draw
     finally:
         if last:
-            console.print(_unwrapped(last))
+            console.print(colorize(last), soft_wrap=True)  # the terminal wraps, so that a command is copied as one line
 
 
 def _unwrapped(lines: Sequence[str]) -> Text:
