@@ -141,8 +141,8 @@ def phase_word(conditions: Iterable[Condition]) -> str:
         if kind.value in true:
             return kind.value
     if C.RECONCILING.value in true:
-        is_running = C.AVAILABLE.value in true and not _is_being_created(by_type)
-        return "Updating" if is_running else "Provisioning"
+        is_created = C.CONTROL_PLANE_INITIALIZED.value in true and not _is_being_created(by_type)
+        return "Updating" if is_created else "Provisioning"
     return "Ready" if C.READY.value in true else "Degraded"
 
 

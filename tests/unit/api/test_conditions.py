@@ -63,7 +63,7 @@ def test_time_is_utc_in_whole_seconds() -> None:
         (("Ready",), "Ready"),
         (("Ready", "Paused"), "Paused"),
         (("Reconciling",), "Provisioning"),
-        (("Reconciling", "Available"), "Updating"),
+        (("Reconciling", "Available", "ControlPlaneInitialized"), "Updating"),
         (("Stalled", "Available"), "Stalled"),
         (("Deleting", "Stalled", "Paused"), "Deleting"),
     ],
@@ -76,15 +76,16 @@ def test_phase_is_one_word(true: tuple[str, ...], word: str) -> None:
 def test_the_phase_is_provisioning_until_the_cluster_has_been_ready_once() -> None:
     everything = {"Ready", "Reconciling", "Available", "ControlPlaneInitialized"}
     working = everything - {"Ready"}
+    restarting = working - {"Available"}  # as when the only API server is upgraded
     conditions, words = (), []
-    for minute, true in enumerate(({"Reconciling"}, working, everything - {"Reconciling"}, working)):
+    for minute, true in enumerate(({"Reconciling"}, restarting, working, everything - {"Reconciling"}, working, restarting)):
         found = {
             ConditionType(kind): ConditionValue.true() if kind in true else ConditionValue.false(Reason.PROVISIONING, "")
             for kind in everything
         }
         conditions = set_conditions(conditions, found, 1, NOW + datetime.timedelta(minutes=minute))
         words.append(phase_word(conditions))
-    assert words == ["Provisioning", "Provisioning", "Ready", "Updating"]
+    assert words == ["Provisioning", "Provisioning", "Provisioning", "Ready", "Updating", "Updating"]
 
 
 def test_a_running_cluster_that_is_first_seen_during_a_change_is_updating() -> None:
