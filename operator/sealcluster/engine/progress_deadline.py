@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from sealcluster.api.conditions import Reason
 from sealcluster.api.reasons.catalog import CATALOGUE, Nature
 from sealcluster.core.disruption.health_gates import GateWait
+from sealcluster.core.hosts.service import Service, service_of
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Kind
@@ -177,7 +178,7 @@ def _timed_out(view: ClusterView, action: Action, phase: Phase) -> Problem:
         f"{action.title}{where}: waiting for {action.waiting_for}, for more than {DEADLINE / 60:.0f} minutes",
         host=at_fault or action.host,
         phase=action.phase,
-        remedy=remedy or hosts_without_member(view).get(awaited, ""),
+        remedy=remedy or hosts_without_member(view).get(awaited, "") or _remedy_for_cordon(view, action),
         cluster=not action.host,
         overdue=action.key,
         only_waits=not at_fault,
@@ -197,3 +198,13 @@ def _remedy_for_down_host(view: ClusterView, awaited: str) -> str:
     """Return how to go on without the awaited host; empty unless that is one of ours, and is down."""
     down = (host for host in view.desired_hosts if host.entry is not None and view.down(host) and not host.set_aside)
     return next((down_host_remedy(view, host) for host in down if host.name == awaited), "")
+
+
+def _remedy_for_cordon(view: ClusterView, action: Action) -> str:
+    """Return how to end the wait for a Node that a person has cordoned; empty for any other wait."""
+    host = view.hosts.get(action.awaited.host) if action.awaited and _waits_for(action, Kind.PERSON) else None
+    if host is None or host.set_aside or service_of(view, host) is not Service.CORDONED:
+        return ""
+    if view.cluster.nodes[host.name].cordoned:  # by SealCluster, which also uncordons it
+        return ""
+    return f"when {host.name} may take pods again, run with the kubeconfig of {view.name}: kubectl uncordon {host.name}"

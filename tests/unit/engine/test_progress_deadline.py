@@ -10,6 +10,8 @@ from sealcluster.engine.progress_deadline import DEADLINE, ProgressDeadline
 from sealcluster.phases import PHASES
 from sealcluster.rules import waits
 from tables import table
+from unit.core import situations
+from unit.core.drain_situations import by_person
 from unit.core.views import spec, view
 
 BY_NAME = {phase.name: phase for phase in PHASES}
@@ -159,3 +161,21 @@ AWAY = {"facts": None, "error": UNREACHABLE, "left_as_announced": True}
 )
 def test_a_wait_with_a_known_end_is_no_stall_and_hides_no_other(actions, w2, hosts):
     assert [each.host for each in reported(*actions, **w2)] == hosts
+
+
+@table(
+    "changes, is_advised",
+    {
+        "a person has cordoned it": ([by_person("w2")], True),
+        "it is in maintenance": ([by_person("w2"), situations.in_maintenance("w2")], False),
+        "SealCluster has cordoned it": ([situations.node("w2", unschedulable=True, cordoned=True)], False),
+        "it is also not Ready": ([by_person("w2"), situations.node("w2", ready=False)], False),
+        "it is not cordoned": ([], False),
+    },
+)
+def test_a_wait_for_a_node_that_a_person_has_cordoned_ends_with_the_command_that_uncordons_it(changes, is_advised):
+    cluster = situations.cluster(*changes)
+    deadline, plans = ProgressDeadline(), {"rollout": PhasePlan((waiting("w1", waits.service(cluster, cluster.hosts["w2"])),))}
+    deadline.exceeded(cluster, BY_NAME, plans, {}, ())
+    (problem,) = deadline.exceeded(replace(cluster, monotonic=cluster.monotonic + DEADLINE), BY_NAME, plans, {}, ())
+    assert problem.remedy.endswith(": kubectl uncordon w2") == is_advised
