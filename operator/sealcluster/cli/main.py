@@ -64,6 +64,8 @@ GROUPS = {
 }
 """Summary of each command, by task. Its file has a function of its name, whose docstring is its help text, or a `group` of subcommands."""
 COMMANDS = {name: summary for group in GROUPS.values() for name, summary in group.items()}
+_NEED_RECORDS = ("run", "apply", "edit", "take-back", "delete")
+"""Commands that are refused for a cluster in a management cluster, which is what people use `kubectl seal` for."""
 
 
 @cache
@@ -97,7 +99,11 @@ class _Root(ErrorHandlingGroup):
     def format_commands(self, ctx: Any, formatter: Any) -> None:
         """Lists the commands by task, without loading them."""
         width = max(map(len, COMMANDS))
-        for task, group in GROUPS.items():
+        groups = GROUPS
+        if str(ctx.info_name).startswith("kubectl"):
+            groups = {task: {name: text for name, text in group.items() if name not in _NEED_RECORDS} for task, group in GROUPS.items()}
+            groups["Not for clusters in a management cluster"] = {name: COMMANDS[name] for name in _NEED_RECORDS}
+        for task, group in groups.items():
             with formatter.section(task):
                 formatter.write_dl([(name.ljust(width), summary) for name, summary in group.items()])
 

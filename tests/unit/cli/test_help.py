@@ -43,3 +43,11 @@ def test_the_usage_line_names_the_arguments(name: str, usage: str) -> None:
 def test_the_own_options_of_a_command_come_before_the_shared_ones() -> None:
     text = shown("status")
     assert text.index("--watch") < text.index("--kubeconfig") < text.index("--state")
+
+
+def test_the_plugin_of_kubectl_lists_apart_what_it_refuses_in_a_management_cluster() -> None:
+    text = CliRunner().invoke(app, ["--help"], prog_name="kubectl-seal", env={"COLUMNS": "80"}).stdout
+    usual, _, apart = text.partition("\nNot for clusters in a management cluster:\n")
+    refused = ["run", "apply", "edit", "take-back", "delete"]
+    assert [row.split()[0] for row in apart.partition("\n\n")[0].splitlines()] == refused
+    assert [name for name in COMMANDS if f"\n  {name} " not in usual] == refused
