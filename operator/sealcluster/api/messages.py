@@ -7,6 +7,8 @@ from typing import Any
 from pydantic import StringConstraints
 
 _MAP = "must be a map of names and values: check its indentation"
+_GLUED = re.compile(r"\w+:\S")
+"""A key with its value. Without a space after the colon, YAML takes both for one text."""
 _SENTENCES = {
     "missing": "is required",
     "extra_forbidden": "is not a field of SealCluster v1alpha1: check its spelling and indentation",
@@ -59,6 +61,17 @@ def for_unknown_field(path: str) -> str:
     """Returns the error for a field that people often guess; empty for any other unknown field."""
     instead = _GUESSED_FIELDS.get(re.sub(r"\[\d+\]", "[]", path))
     return f"is not a field of SealCluster v1alpha1: {instead}" if instead else ""
+
+
+def for_wrong_type(kind: str, path: str, value: object) -> str:
+    """Returns the error for a value whose shape shows the mistake; empty for any other error. It never repeats the value."""
+    if kind == "string_type" and isinstance(value, Mapping) and path.endswith(".matchLabels"):
+        return "is not needed here: write the labels themselves, without matchLabels"
+    if kind == "string_type" and isinstance(value, Mapping | list):
+        return f"must be text, not a {'list' if isinstance(value, list) else 'map'}"
+    if _SENTENCES.get(kind) == _MAP and isinstance(value, str) and _GLUED.match(value):
+        return "must be a map of names and values: put a space after the colon"
+    return ""
 
 
 def message(kind: str, context: Mapping[str, Any], original: str) -> str:

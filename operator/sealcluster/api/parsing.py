@@ -7,7 +7,7 @@ from pydantic import ValidationError
 
 from sealcluster.api.cluster import SealCluster
 from sealcluster.api.field_errors import FieldError, InvalidSealCluster
-from sealcluster.api.messages import for_unknown_field, message
+from sealcluster.api.messages import for_unknown_field, for_wrong_type, message
 
 
 def parse(manifest: Mapping[str, Any]) -> SealCluster:
@@ -15,23 +15,23 @@ def parse(manifest: Mapping[str, Any]) -> SealCluster:
     try:
         return SealCluster.model_validate(manifest)
     except ValidationError as error:
-        details = error.errors(include_url=False, include_input=False)
+        details = error.errors(include_url=False)
         parents = {detail["loc"][:-depth] for detail in details for depth in range(1, len(detail["loc"]))}
         raise InvalidSealCluster(
-            _field_error(detail["loc"], detail["type"], message(detail["type"], detail.get("ctx", {}), detail["msg"]))
+            _field_error(detail["loc"], detail["type"], message(detail["type"], detail.get("ctx", {}), detail["msg"]), detail["input"])
             for detail in details
             if detail["type"] != "too_short" or detail["loc"] not in parents  # pydantic does not count invalid items
         ) from None
 
 
-def _field_error(location: tuple[int | str, ...], kind: str, text: str) -> FieldError:
+def _field_error(location: tuple[int | str, ...], kind: str, text: str, value: object) -> FieldError:
     path = _field_path(location)
     if kind == "extra_forbidden":
         return FieldError(path, for_unknown_field(path) or text)
     field, colon, rest = text.partition(": ")
     if kind == "value_error" and colon and " " not in field:  # from a Rule that names a field
         return FieldError(f"{path}.{field}" if path else field, rest)
-    return FieldError(path or "the object", text)
+    return FieldError(path or "the object", for_wrong_type(kind, path, value) or text)
 
 
 def _field_path(location: tuple[int | str, ...]) -> str:

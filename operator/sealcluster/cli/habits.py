@@ -75,7 +75,7 @@ _OPTIONS = {
     "delete --force": "pass --yes",
     "delete -f": "name the cluster, as in `sealcluster delete NAME`; to skip the question, pass --yes",
     "apply --force": "pass --yes",
-    "run --force": "omit it: `run` asks nothing, and repeats only what has changed",
+    **dict.fromkeys(("run --force", "run --yes", "run -y"), "omit it: `run` asks nothing, and repeats only what has changed"),
     "run -f": "to use a manifest, run `sealcluster apply -f FILE`; `run` needs no --force",
     "upgrade --dry-run": "pass --check",
     "retry --dry-run": "run `sealcluster plan`",

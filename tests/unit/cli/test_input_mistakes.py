@@ -159,6 +159,10 @@ def cilium(kubernetes, values="{}"):
         (edited("spec:", "spec:\n  version: v1.37.3"), 2, "its entry in spec.images"),
         (edited("address: 192.0.2.21", "ip: 192.0.2.21"), 2, "spec.hosts[1].ip: is not a field of SealCluster v1alpha1: write address"),
         (edited("spec:", "spec:\n  cni: calico"), 2, "the pod network is an entry of spec.images"),
+        (edited("address: 192.0.2.21", "address: 192.0.2.21, labels: {matchLabels: {a: b}}"), 2, "themselves, without matchLabels"),
+        (edited("  ssh:", "  ssh:\n    user: {name: a}"), 2, "spec.ssh.user: must be text, not a map"),
+        (edited("  ssh:", "  ssh:\n    user: [a]"), 2, "spec.ssh.user: must be text, not a list"),
+        (edited("spec:", "spec:\n  etcd:\n    automaticBackups:false"), 2, "values: put a space after the colon"),
         (edited("podSubnet", "podCIDR"), 2, "write podSubnet"),
         (edited('ref: "kubernetes', 'image: "kubernetes'), 2, "write ref"),
         (edited("  ssh:", "  ssh:\n    username: ubuntu"), 2, "write user"),
@@ -167,7 +171,22 @@ def cilium(kubernetes, values="{}"):
         (cilium("v1.36.1", "{chartValues: {encryption: {enabled: true, type: wireguard}}}"), 0, ""),
         (cilium("v1.37.3"), 0, "warning: spec.images[1].ref: cilium:v1.20.5 supports Kubernetes >=1.33.0 <1.37.0"),
     ],
-    ids=["version", "ip", "cni", "podCIDR", "image", "username", "no v", "wiregard", "wireguard", "too new for Cilium"],
+    ids=[
+        "version",
+        "ip",
+        "cni",
+        "matchLabels",
+        "map",
+        "list",
+        "glued line",
+        "podCIDR",
+        "image",
+        "username",
+        "no v",
+        "wiregard",
+        "wireguard",
+        "too new for Cilium",
+    ],
 )
 def test_a_mistake_in_a_manifest_gets_its_hint(cli, text, code, says):
     done = cli("validate", "-f", "-", stdin=text)
@@ -180,6 +199,8 @@ def test_a_mistake_in_a_manifest_gets_its_hint(cli, text, code, says):
         ("gen kubernetes:1.37.3 --masters 10.0.0.11", 2, "write kubernetes:v1.37.3"),
         ("gen kubernetes:v1.37.3 --masters 10.0.0.11 --network cilium", 0, "supports Kubernetes >=1.33.0 <1.37.0"),
         ("gen kubernetes:v1.37.3 --masters 10.0.0.11 --network calico", 2, "pass --network none"),
+        ("run --yes", 2, "omit it: `run` asks nothing"),
+        ("run -y", 2, "omit it: `run` asks nothing"),
         ("apply cluster.yaml", 2, "sealcluster apply -f cluster.yaml"),
         ("validate 'my cluster.yaml'", 2, "sealcluster validate -f 'my cluster.yaml'"),
         ("plan cluster.yaml", 2, "sealcluster plan -f cluster.yaml"),
@@ -206,3 +227,17 @@ def test_the_command_that_converts_a_clusterfile_works_and_overwrites_nothing(cl
         said(cli("validate", "-f", name)).partition("convert it first: ")[2].partition(target)[0] + target
     )
     assert (redirection, output, cli(*arguments).code) == (">", target, 0)
+
+
+@pytest.mark.parametrize(
+    "document",
+    [
+        edited(FLANNEL, FLANNEL[:-1] + ", values: {chartValues: {KEYS}}}").replace("KEYS", ", ".join(f"k{n}: " for n in range(100))),
+        edited(FLANNEL, FLANNEL[:-1] + ", values: {chartValues: {KEYS}}}").replace("KEYS", ", ".join(f"k{n}: y" for n in range(100))),
+        EXAMPLE + "---\nkind: ConfigMap\nmetadata: {name: a}\ndata:\n" + "".join(f"  k{n}:\n" for n in range(100)),
+    ],
+    ids=["empty keys", "values that Helm reads otherwise", "empty data"],
+)
+def test_many_warnings_of_one_kind_are_counted(cli, document):
+    done = cli("validate", "-f", "-", stdin=document)
+    assert (done.err.count("warning"), "80 more of this kind" in done.err) == (21, True), done.err

@@ -9,7 +9,7 @@ import os
 import shlex
 import shutil
 import tempfile
-from collections.abc import Container, Mapping
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -34,6 +34,7 @@ ReferencedData = Mapping[tuple[str, str], Mapping[str, str]]
 """Data of Secrets and ConfigMaps that a SealCluster refers to, by (kind, name)."""
 KINDS = ("SealCluster", "Secret", "ConfigMap")
 """The kinds that are read from a manifest."""
+_MAX_WARNINGS = 20
 _DATA_FIELDS = {"Secret": ("data", "stringData"), "ConfigMap": ("binaryData", "data")}
 """The field with base64 and the field with plain text."""
 _OTHER_FIELDS = ("apiVersion", "kind", "metadata", "type", "immutable")
@@ -166,15 +167,22 @@ def check_cas(manifests: Manifests) -> None:
 
 def warn_of_empty_keys(text: str, path: Path, kinds: Container[str] | None = None) -> None:
     """Warns of the keys without a value in a readable file. With `kinds`, only those in objects of these kinds count."""
-    for key in empty_keys(text, kinds):
-        print_message(f"warning: {key.path} in line {key.line} of {text_files.display_name(path)} {key.text}")
+    _warn([f"{key.path} in line {key.line} of {text_files.display_name(path)} {key.text}" for key in empty_keys(text, kinds)])
 
 
 def warn_of_values(text: str, path: Path) -> None:
     """Warns of values in a readable file that Helm and kubectl would read otherwise."""
     if "values" in text:  # the comparison parses the text once more
-        for found in helm_differences.in_manifests(text):
-            print_message(f"warning: {found.path} in line {found.line} of {text_files.display_name(path)}: {found.text}")
+        source = text_files.display_name(path)
+        _warn([f"{found.path} in line {found.line} of {source}: {found.text}" for found in helm_differences.in_manifests(text)])
+
+
+def _warn(warnings: Sequence[str]) -> None:
+    """Prints the first of these warnings and counts the others, so that they do not bury an error."""
+    for warning in warnings[:_MAX_WARNINGS]:
+        print_message(f"warning: {warning}")
+    if len(warnings) > _MAX_WARNINGS:
+        print_message(f"warning: {len(warnings) - _MAX_WARNINGS} more of this kind are not shown")
 
 
 def validated(document: Mapping[str, Any]) -> SealCluster:
@@ -237,14 +245,16 @@ def _texts(document: Mapping[str, Any], name: str, source: str) -> dict[str, str
     texts = document.get(name) or {}
     if not isinstance(texts, dict):
         raise invalid_spec(f"reading {source}: {name} must be a map of keys and texts")
+    warnings = []
     for key, value in texts.items():
         if value is None and glued_name(key):
-            print_message(f"warning: {name}.{glued_name(key)} of {source} {NO_SPACE}")
+            warnings.append(f"{name}.{glued_name(key)} of {source} {NO_SPACE}")
         elif value is None:
-            print_message(f"warning: {name}.{key} of {source} is empty; a value that begins with # or & needs quotes")
+            warnings.append(f"{name}.{key} of {source} is empty; a value that begins with # or & needs quotes")
         elif not isinstance(value, str):
             raise invalid_spec(
                 f"reading {source}: {name}.{key} is no text",
                 "put the value in quotes, or begin a text of several lines with |",
             )
+    _warn(warnings)
     return {key: value or "" for key, value in texts.items()}
