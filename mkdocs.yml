@@ -47,7 +47,6 @@ nav:
   - Migrate from sealos: from-sealos.md
 - Workloads:
   - Add-ons and Helm charts: add-ons.md
-  - Change an add-on safely: add-on-changes.md
   - Storage: storage.md
   - Ingress and TLS: ingress.md
   - cert-manager: cert-manager.md
@@ -109,5 +108,4 @@ nav:
     - Node fencing: design/fencing.md
     - Snapshots and restores: design/recovery.md
     - Certificates: design/certificates.md
-    - Argo CD: design/argocd.md
     - Image format: design/image-format.md
