@@ -53,7 +53,7 @@ class Edits(RuleBasedStateMachine):
     def edit(self, masters, workers, address):
         async def submit():
             self.sim.model.note(f"APPLY {masters} {workers} {address}")
-            self.sim.submit(with_address(address, *masters, *workers), approves_removals=True)
+            self.sim.submit(with_address(address, *masters, *workers))
 
         self.wanted, self.address = (*masters, *workers), address
         self.runner.run(submit())
