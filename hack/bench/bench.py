@@ -242,7 +242,6 @@ def _operator(management: plane.Plane, registry: Registry, home: Path, contender
 
 def _document(lab: Lab, registry: Registry, masters: int, workers: int, version: str) -> dict[str, Any]:
     document: dict[str, Any] = yaml.safe_load((ROOT / "examples" / "ha.yaml").read_text())
-    del document["spec"]["rollout"]  # it only concerns removals, and the last release lacks one of its fields
     rows = [(n, "control-plane") for n in names(masters, workers)[0]] + [(n, "worker") for n in names(masters, workers)[1]]
     document["spec"]["hosts"] = [{"name": n, "address": lab.machines[n].address, "roles": [role]} for n, role in rows]
     document["spec"]["images"] = image_entries(registry, version)

@@ -52,12 +52,7 @@ def adopt(
     """
     options = ClusterOptions([], [master], name=name, user=user, port=port, bastion=bastion, strict_host_keys=strict_host_keys)
     document = build(options, None)
-    spec = document["spec"] = {
-        "adopt": True,
-        "hosts": document["spec"]["hosts"][:1],
-        "ssh": document["spec"]["ssh"],
-        "rollout": {"removalApproval": document["spec"]["rollout"]["removalApproval"]},
-    }
+    spec = document["spec"] = {"adopt": True, "hosts": document["spec"]["hosts"][:1], "ssh": document["spec"]["ssh"]}
     reach = deepcopy(document)  # the printed manifest must not refer to Secrets that nobody has stored
     keys = refer_to_keys(reach["spec"], options, login, new=True)
     request = with_credentials(Records(context.common.root, name), Request(validated(reach), login=login, keys=keys))

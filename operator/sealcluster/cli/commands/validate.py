@@ -34,7 +34,7 @@ from sealcluster.status.value_warnings import value_warnings
 
 _UNGUARDED = (
     "if an edit or a Kustomize patch drops entries of spec.hosts, any number of hosts is drained and wiped without approval: "
-    "set spec.rollout.removalApproval to Large"
+    "remove spec.rollout.removalApproval"
 )
 
 _LISTED = ("HostLeaves", "VersionStep", "LowerMinimum", "NewPodNetwork", "ClusterVanishes")
