@@ -32,11 +32,9 @@ spec:
     mirrors:
     - url: https://harbor.example/docker-hub
       credentialsSecretRef: {name: harbor-login}
-  network: {podSubnet: 10.244.0.0/16}   # a range that your networks do not use
   ssh:
     credentialsSecretRef: {name: hosts-ssh}
-    hostKeys: {policy: TrustOnFirstUse}
-  rollout: {removalApproval: Large, removalPeriod: 24h}
+    hostKeys: {knownHostsSecretRef: {name: hosts-ssh, key: known_hosts}}
   hosts:
   - {name: cp-1, address: 192.0.2.11, roles: [control-plane]}
   - {name: worker-1, address: 192.0.2.21, roles: [worker]}

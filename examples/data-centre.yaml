@@ -72,5 +72,5 @@ spec:
     kubelet:
       maxPods: 200
   certificates: {validity: 1y, caValidity: 20y, extraSANs: [api.example, 203.0.113.5]}
-  rollout: {removalApproval: Large, removalPeriod: 24h, maxUnavailable: 10%, drain: {timeout: 15m}}
+  rollout: {maxUnavailable: 10%, drain: {timeout: 15m}}
   deletionPolicy: Retain

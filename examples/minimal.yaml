@@ -7,11 +7,10 @@ spec:
   images:
   - {name: kubernetes, ref: "kubernetes:v1.37.3"}
   - {name: flannel, ref: "flannel:v0.28.11"}
-  network: {podSubnet: 10.244.0.0/16}   # a range that your networks do not use
+  - {name: kube-network-policies, ref: "kube-network-policies:v1.1.3"}
   ssh:
     credentialsSecretRef: {name: hosts-ssh}
-    hostKeys: {policy: TrustOnFirstUse}
-  rollout: {removalApproval: Large, removalPeriod: 24h}
+    hostKeys: {knownHostsSecretRef: {name: hosts-ssh, key: known_hosts}}
   hosts:
   - {name: cp-1, address: 192.0.2.11, roles: [control-plane]}
   - {name: worker-1, address: 192.0.2.21, roles: [worker]}

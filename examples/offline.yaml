@@ -8,11 +8,10 @@ spec:
   - {name: kubernetes, ref: "oci-archive:kubernetes-v1.37.3.tar"}
   - {name: patch, ref: "oci-archive:sealos-patch.tar"}
   - {name: flannel, ref: "docker-archive:flannel.tar"}
-  network: {podSubnet: 10.244.0.0/16}   # a range that your networks do not use
+  - {name: kube-network-policies, ref: "oci-archive:kube-network-policies.tar"}
   ssh:
     credentialsSecretRef: {name: hosts-ssh}
-    hostKeys: {policy: TrustOnFirstUse}
-  rollout: {removalApproval: Large, removalPeriod: 24h}
+    hostKeys: {knownHostsSecretRef: {name: hosts-ssh, key: known_hosts}}
   hosts:
   - {name: node-1, address: 192.0.2.11, roles: [control-plane, registry]}
   - {name: node-2, address: 192.0.2.12, roles: [control-plane, registry]}

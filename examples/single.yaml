@@ -7,12 +7,11 @@ spec:
   images:
   - {name: kubernetes, ref: "kubernetes:v1.37.3"}
   - {name: flannel, ref: "flannel:v0.28.11"}
+  - {name: kube-network-policies, ref: "kube-network-policies:v1.1.3"}
   - {name: hello, ref: "10.66.0.1:5080/hello:v1"}
-  network: {podSubnet: 10.244.0.0/16}   # a range that your networks do not use
   ssh:
     credentialsSecretRef: {name: lab-ssh}
     hostKeys: {policy: TrustOnFirstUse}
-  rollout: {removalApproval: Large, removalPeriod: 24h}
   hosts:
   - {name: m1, address: 10.66.0.11, roles: [control-plane]}
   kubeadm:

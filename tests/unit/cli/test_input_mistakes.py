@@ -39,8 +39,8 @@ def written(cli, text, name="file.yaml"):
             "spec.images[0].minimumVersions.runc",
             "unless a space",
         ),
-        ("rollout: {", "rollout: {approval=Manual, ", "spec.rollout.approval", "write key: value"),
-        ("rollout: {", "rollout: {'approval:Manual': null, ", "spec.rollout.approval", "unless a space"),
+        ("  hosts:", "  rollout: {approval=Manual}\n  hosts:", "spec.rollout.approval", "write key: value"),
+        ("  hosts:", "  rollout: {'approval:Manual': null}\n  hosts:", "spec.rollout.approval", "unless a space"),
         ("{name: worker-1,", "{name: worker-1, maintenance ,", "spec.hosts[1].maintenance", "write key: value"),
         ("{name: worker-1,", "{name: worker-1, labels: {zone:a},", "spec.hosts[1].labels.zone", "unless a space"),
         ("  hosts:", "  deletionPolicy:\n  hosts:", "spec.deletionPolicy", "give it one"),
@@ -64,7 +64,7 @@ def test_the_nulls_that_tools_write_get_no_warning(cli):
 
 
 def test_a_key_in_an_item_of_a_list_is_named(cli):
-    item = "".join(f"  {line}\n" for line in edited("rollout: {", "rollout: {approval:Manual, ").splitlines())
+    item = "".join(f"  {line}\n" for line in edited("  hosts:", "  rollout: {approval:Manual}\n  hosts:").splitlines())
     assert "spec.rollout.approval" in cli("validate", "-f", "-", stdin=f"kind: List\nitems:\n-\n{item}").err
 
 
@@ -163,7 +163,7 @@ def cilium(kubernetes, values="{}"):
         (edited("  ssh:", "  ssh:\n    user: {name: a}"), 2, "spec.ssh.user: must be text, not a map"),
         (edited("  ssh:", "  ssh:\n    user: [a]"), 2, "spec.ssh.user: must be text, not a list"),
         (edited("spec:", "spec:\n  etcd:\n    automaticBackups:false"), 2, "values: put a space after the colon"),
-        (edited("podSubnet", "podCIDR"), 2, "write podSubnet"),
+        (edited("spec:", "spec:\n  network: {podCIDR: 10.244.0.0/16}"), 2, "write podSubnet"),
         (edited('ref: "kubernetes', 'image: "kubernetes'), 2, "write ref"),
         (edited("  ssh:", "  ssh:\n    username: ubuntu"), 2, "write user"),
         (edited("v1.37.3", "1.37.3"), 2, "write kubernetes:v1.37.3"),
