@@ -25,6 +25,7 @@ from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.render.kubeadm.documents import patches_directory, render_creation
 from sealcluster.rules import waits
+from sealcluster.rules.etcd.rebuild import confirmed_backup, has_lost_its_backup
 from sealcluster.rules.etcd.versions import image_of_new_member
 from sealcluster.rules.hosts.bootstrap import bootstrapped
 from sealcluster.rules.joins.init_control_plane import init_digest, rootfs_digests, static_files
@@ -101,11 +102,15 @@ class InitControlPlane(Phase):
             why = "kubeadm init failed or was interrupted"
             given = authorisations.to_undo_attempt(view, host)
             return Action(self.name, RESET, host.name, why=why, job=RESET_JOB, undoes=init.key, authorisation=given)
+        if has_lost_its_backup(view):  # the phase `rebuild` offers another
+            return None
         return replace(init, waiting_for=self._waiting_for(view, host))
 
     @staticmethod
     def _waiting_for(view: ClusterView, host: HostView) -> Wait | None:
         """Return what the host still needs before `kubeadm init`, or None if it has everything."""
+        if confirmed_backup(view) is not None:
+            return waits.for_step("the other backup to be verified", "rebuild")
         if not certificates_ready(view, host):
             return waits.ITS_CERTIFICATES
         if not bootstrapped(view, host):

@@ -10,6 +10,7 @@ from dataclasses import replace
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
 from sealcluster.core.etcd.backup_content import SNAPSHOT
 from sealcluster.core.images.resolved import version_numbers
+from sealcluster.core.journal_steps import INIT_JOB
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.ports import Manifest
 from sealcluster.core.requests import with_served
@@ -23,10 +24,18 @@ from sealcluster.core.state.rollout import RanRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.etcd.newest_backup import utc
-from sealcluster.rules.etcd.rebuild import confirmed_backup, former_hosts, is_contradicted, open_confirmations
+from sealcluster.rules.etcd.rebuild import (
+    confirmed_backup,
+    former_hosts,
+    has_lost_its_backup,
+    is_contradicted,
+    lost_backup_problem,
+    open_confirmations,
+)
 from sealcluster.rules.removal.reinstallation import with_confirmation
 
 BEGIN = ActionType("begin", "verify the backup, and give up the lost control plane", Stops.NOTHING)
+SWITCH = ActionType("switch", "verify another backup, and rebuild from that one", Stops.NOTHING)
 DISMISS = ActionType("dismiss", "dismiss the confirmation of a rebuild", Stops.NOTHING)
 
 
@@ -41,18 +50,22 @@ class Rebuild(Phase):
     changes_nodes = True
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Plan the begin of a confirmed rebuild. A confirmation that was a mistake must not stay for the next outage."""
-        if not open_confirmations(view):
-            return PhasePlan()
-        if is_contradicted(view):
+        """Plan the begin of a confirmed rebuild, or its switch to another backup.
+
+        A confirmation that was a mistake must not stay for the next outage.
+        """
+        if open_confirmations(view) and is_contradicted(view):
             return PhasePlan((Action(self.name, DISMISS, why="the former control plane still answers"),), total=1)
         copy = confirmed_backup(view)
         if copy is None:
-            return PhasePlan()
-        return PhasePlan((Action(self.name, BEGIN, why=f"the rebuild from the backup of {utc(copy.backup.time)} was confirmed"),), total=1)
+            return PhasePlan(problems=(lost_backup_problem(view, self.name),) if has_lost_its_backup(view) else ())
+        if any(action.job == INIT_JOB for action in view.running.values()):  # it may still start from the present backup
+            return PhasePlan(total=1)
+        why = f"the rebuild from the backup of {utc(copy.backup.time)} was confirmed"
+        return PhasePlan((Action(self.name, SWITCH if view.rebuilding else BEGIN, why=why),), total=1)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Dismiss the confirmation, or begin the rebuild with one write of the state record."""
+        """Dismiss the confirmation, or begin or switch the rebuild with one write of the state record."""
         executor = context.executor
         if action.type is DISMISS:
             await executor.update_state(lambda state: _with_confirmation_served(view, state))
@@ -60,6 +73,9 @@ class Rebuild(Phase):
         copy = confirmed_backup(view)
         assert copy is not None
         opened = await executor.open_backup(copy.id, None)
+        if action.type is SWITCH:
+            await executor.update_state(lambda state: _with_other_backup(view, state, copy.id, opened.manifest))
+            return
         # This comes last, because reading a large backup may take longer than a reboot.
         if sign := await executor.sign_of_former_hosts(_confirmed_entries(view)):
             refusal = Refusal(view.annotations[ACKNOWLEDGE_LOST_ANNOTATION], sign, view.now)
@@ -89,14 +105,26 @@ def _with_rebuild_begun(view: ClusterView, state: StateRecord, backup: str, mani
         return state
     state = _with_successors_trusted(view, _with_confirmation_served(view, state))
     lost = [host.name for host in former_hosts(view)]
-    begun = state.without_control_plane(manifest.files[SNAPSHOT].sha256, lost)
+    begun = replace(state.without_control_plane(manifest.files[SNAPSHOT].sha256, lost), from_backup=state.from_backup)
+    return _with_backup(view, begun, backup, manifest)
+
+
+def _with_other_backup(view: ClusterView, state: StateRecord, backup: str, manifest: Manifest) -> StateRecord:
+    """Return the record in which the rebuild that is under way starts from this backup."""
+    if not state.rebuild:
+        return state
+    return _with_backup(view, replace(_with_confirmation_served(view, state), rebuild=manifest.files[SNAPSHOT].sha256), backup, manifest)
+
+
+def _with_backup(view: ClusterView, state: StateRecord, backup: str, manifest: Manifest) -> StateRecord:
+    """Return the record of a rebuild with what follows from the time and the version of its backup."""
     skew = next((host.facts.skew for host in view.hosts.values() if host.facts is not None), 0.0)
     taken = manifest.time - skew
-    pending = (*begun.restore.pending, Pending.ADDRESSES, *([Pending.VERSION] if manifest.version != state.version else []))
-    restore = replace(begun.restore, backup=backup, snapshot_time=taken, pending=tuple(dict.fromkeys(pending)))
+    pending = (*state.restore.pending, Pending.ADDRESSES, *([Pending.VERSION] if manifest.version != state.version else []))
+    restore = replace(state.restore, backup=backup, snapshot_time=taken, pending=tuple(dict.fromkeys(pending)))
     # As after a restore, the applications that came after the snapshot are installed again.
-    guests = {name: guest for name, guest in begun.guests.items() if guest.time <= taken}
-    begun = replace(begun, restore=restore, guests=guests, from_backup=state.from_backup)
+    guests = {name: guest for name, guest in state.guests.items() if guest.time <= taken}
+    begun = replace(state, restore=restore, guests=guests)
     if version_numbers(manifest.version) > version_numbers(state.version):  # an upgrade had begun, and no older API server may read it
         return replace(begun, version=manifest.version, ran=RanRecord())
     return begun

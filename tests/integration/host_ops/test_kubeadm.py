@@ -57,6 +57,13 @@ async def test_init_never_starts_without_the_snapshot_that_etcd_has_to_start_fro
     assert not m1.file("/given").exists()
 
 
+async def test_a_snapshot_that_was_damaged_on_the_host_makes_way_for_a_new_one(m1, kubeadm):
+    stored = m1.box.state / "store" / blob(m1, b"snapshot")
+    stored.write_bytes(b"snapshoT")
+    result = await do(m1, KubeadmInit(CONFIG, snapshot=stored.name, member=("m1", "https://10.0.0.1:2380")))
+    assert (result.rc, stored.exists(), m1.file("/given").exists()) == (65, False, False)
+
+
 # Stands for the container in which etcdutl restores the snapshot. containerd knows its image only by the ID, as behind an image service.
 ETCDUTL = """#!/bin/sh
 case $1 in

@@ -138,6 +138,32 @@ def test_an_older_backup_needs_a_new_confirmation():
     simulate(ONE, scenario)
 
 
+@pytest.mark.parametrize("harm", ["damaged", "deleted", "damaged on a worker that leaves"])
+def test_the_next_backup_is_offered_if_the_confirmed_one_is_lost_after_the_begin(harm):
+    async def scenario(sim):
+        await backed_up(sim)
+        await asyncio.sleep(10)
+        await scenarios.take_snapshots(sim)
+        newest, older = usable_copies((await sim.until(lambda report: len(usable_copies(report.view)) == 2, 900)).view)
+        sim.model.reinstall(sim.machine("m1"))
+        if "leaves" in harm:
+            await sim.until(offered, 900)
+            sim.submit(cluster("m1", "w2"))
+        await confirm(sim)
+        await sim.until(lambda report: report.view.rebuilding, 300)
+        if harm == "deleted":
+            del sim.machine("w1").backups[newest.backup.file]
+        else:
+            copies.damage(sim, "w1")
+        await asyncio.sleep(600)
+        assert sim.last.view.rebuilding, "nobody has given up the writes between the two"
+        assert (await confirm(sim)).endswith(older.id)
+        await sim.settled(3000)
+        assert sim.last.view.state.restore.backup == older.id
+
+    simulate(ONE, scenario)
+
+
 def test_a_reverted_machine_is_confirmed_with_the_key_that_it_still_has():
     async def scenario(sim):
         await backed_up(sim)

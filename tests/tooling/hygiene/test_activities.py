@@ -79,7 +79,7 @@ OWNERS = {
         "rules/etcd/restore",
         "rules/etcd/after_restore.py",
     ),
-    "rebuild": ("phases/init_control_plane.py", "cli/records_from_backup.py"),
+    "rebuild": ("phases/init_control_plane.py", "phases/rebuild.py", "rules/etcd/rebuild.py", "cli/records_from_backup.py"),
     "maintenance": (
         "api/",
         "core/disruption/drain_purpose.py",

@@ -21,7 +21,7 @@ def reinstall(cli, machine):
 
 def printed_command(cli):
     text = " ".join(cli("status").out.split())
-    found = re.search(r"from the backup of \S+Z, which discards all writes.*?: sealcluster (retry \S+ --acknowledge-lost [^\s;]+)", text)
+    found = re.search(r"from the backup of \S+Z[^,]*, which discards all writes.*?: sealcluster (retry \S+ --acknowledge-lost [^\s;]+)", text)
     assert found is not None, text
     return shlex.split(found[1])
 
@@ -59,3 +59,20 @@ def test_a_single_machine_comes_back_from_the_state_directory_and_the_command_ca
     assert done.code == 0, done.err
     assert "nothing to do" in cli(*command).err
     assert cli.environment.model.ledger.violations == []
+
+
+def test_the_command_for_an_older_backup_is_taken_after_the_rebuild_has_begun(cli):
+    machines = cli.machines("a", "b")
+    assert cli.run(nodes="10.0.0.12").code == 0
+    assert cli("snapshots", "--take").code == 0
+    reinstall(cli, machines["a"])
+    assert cli("retry").code == 3
+    first = printed_command(cli)
+    cli(*first, "--timeout", "8s")
+    (newest,) = (cli.state / "default/backups").iterdir()
+    newest.write_bytes(b"damaged")
+    del machines["b"].backups[newest.name]
+    stuck = cli(*first, "--timeout", "10m")
+    assert stuck.code == 3, stuck.err
+    done = cli(*printed_command(cli))
+    assert done.code == 0, done.err

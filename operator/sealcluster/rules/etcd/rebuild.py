@@ -3,6 +3,8 @@
 A person confirms a rebuild as they confirm a reinstalled host, with ``NAME=MACHINE-ID/FINGERPRINT`` for each control-plane host, or with
 ``NAME=MACHINE-ID`` for one that has left the spec. Each value ends with ``@backup-ID``, which names the backup and so the writes that are
 given up. Without that ending, no acknowledgement rebuilds anything.
+
+Until `kubeadm init` has succeeded, a person can choose another backup with a value of the same form, which names a new control-plane host.
 """
 
 import re
@@ -15,6 +17,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.facts import Snapshot
 from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import INIT_JOB
 from sealcluster.core.objects import short_list
 from sealcluster.core.plan import Problem
 from sealcluster.core.requests import is_served, open_acknowledgements
@@ -24,6 +27,8 @@ from sealcluster.rules.commands import loss_command
 from sealcluster.rules.etcd.backup_copies import DIRECTORY, Copy, stored_copies, usable_copies
 from sealcluster.rules.etcd.newest_backup import from_s3, is_newer, utc
 from sealcluster.rules.hosts.ownership import replaced
+from sealcluster.rules.joins.init_control_plane import init_digest
+from sealcluster.rules.names import running_job
 from sealcluster.rules.removal.host_removal import new_host_key
 
 _CONFIRMATION = re.compile(r"([^@]+)@backup-([0-9]+-[0-9]+)(?:\.[0-9]+)?")
@@ -67,6 +72,8 @@ def is_control_plane_lost(view: ClusterView) -> bool:
 
 def is_contradicted(view: ClusterView) -> bool:
     """Return True if the former control plane is seen to run: its API answers, or one of its hosts does."""
+    if view.rebuilding:  # the hosts on record are the new ones
+        return False
     return view.cluster.reachable or any(host.facts is not None and not successor_key(host) for host in former_hosts(view))
 
 
@@ -76,7 +83,10 @@ def _awaited(view: ClusterView) -> list[HostView]:
 
 
 def _losses(view: ClusterView) -> list[str]:
-    """Return the value that gives up each former control-plane host."""
+    """Return the value that gives up each former control-plane host. During a rebuild they are gone, and a new one stands for them."""
+    if view.rebuilding:
+        new = (host for host in view.control_plane if host.facts is not None)
+        return [f"{host.name}={host.entry.machine_id}/{fingerprint(host.host_key)}" for host in new if host.entry is not None][:1]
     values = []
     for host in former_hosts(view):
         assert host.entry is not None
@@ -85,8 +95,37 @@ def _losses(view: ClusterView) -> list[str]:
     return values
 
 
+def _is_snapshot_in_use(view: ClusterView) -> bool:
+    """Return True if the rebuild's `kubeadm init` runs, has succeeded, or may have."""
+    if not view.state.init.host:
+        return False
+    host = view.init_host
+    if host is None or host.facts is None:
+        return True
+    return bool(running_job(host, INIT_JOB)) or host.done(INIT_JOB, init_digest(view.state.cluster_id, view.state.init.attempt))
+
+
+def has_lost_its_backup(view: ClusterView) -> bool:
+    """Return True if the rebuild that is under way needs its backup, and no place that answers has a usable copy."""
+    backup = view.state.restore.backup
+    if not view.rebuilding or not backup or view.deleting or _is_snapshot_in_use(view):
+        return False
+    host = view.init_host
+    is_delivered = host is not None and host.facts is not None and view.state.rebuild in host.facts.parts
+    return not is_delivered and all(copy.id != backup for copy in usable_copies(view))
+
+
+def lost_backup_problem(view: ClusterView, phase: str) -> Problem:
+    """Return the problem of a rebuild that has lost its backup. It may end by itself while a worker is away."""
+    silent = _silent_workers(view)
+    text = f"the control plane cannot be rebuilt from the backup of {utc(view.state.restore.snapshot_time)}: no intact copy of it answers"
+    return Problem(Reason.BACKUP_FAILED, text, phase=phase, remedy=way_to_rebuild(view), terminal=not silent, cluster=True)
+
+
 def can_rebuild(view: ClusterView) -> bool:
     """Return True if only a backup and a person's confirmation are missing. An adopted cluster has no images to build from."""
+    if view.rebuilding:
+        return bool(_losses(view)) and not view.deleting and not _is_snapshot_in_use(view)
     return is_control_plane_lost(view) and not view.adopted and not _awaited(view)
 
 
@@ -120,11 +159,14 @@ def confirmation_of(view: ClusterView, copy: Copy) -> str:
 def only_copy_problem(view: ClusterView, host: HostView, phase: str) -> Problem | None:
     """Return the problem of a leaving host without whose copy the rebuild that is under way could not go on. Else None.
 
-    The backup is read only when the new control-plane host is prepared, and a removal deletes all copies on its host.
+    The backup is read only when the new control-plane host is prepared, and a removal deletes all copies on its host. If it is lost,
+    the one that is offered in its place counts.
     """
     if not view.rebuilding:
         return None
-    places = {copy.place for copy in usable_copies(view) if copy.id == view.state.restore.backup}
+    offered = _offered_copy(view) if has_lost_its_backup(view) else None
+    needed = view.state.restore.backup if offered is None else offered.id
+    places = {copy.place for copy in usable_copies(view) if copy.id == needed}
     # A machine that gets another name shows its copies under both names.
     staying = {DIRECTORY, *(each.name for each in view.hosts.values() if each.entry is not None and not each.leaving)}
     if host.name not in places or places & staying:
@@ -150,8 +192,10 @@ def way_to_rebuild(view: ClusterView) -> str:
     rebuild = f"rebuild the control plane from {backup}, which discards all writes since then"
     if not can_rebuild(view):
         return f"{_clear_the_way(view)}, and the status prints the command to {rebuild}"
-    hosts = short_list([host.name for host in former_hosts(view)])
     command = _command(view, confirmation_of(view, copy))
+    if view.rebuilding:
+        return f"{rebuild}: {command}"
+    hosts = short_list([host.name for host in former_hosts(view)])
     return f"{_last_refusal(view)}{rebuild} and the data that {hosts} had, local volumes included: {command}"
 
 
@@ -181,6 +225,8 @@ def _refused_beside(view: ClusterView, copy: Copy) -> str:
 
 def _clear_the_way(view: ClusterView) -> str:
     """Return what a person must do before the control plane can be given up."""
+    if view.rebuilding:
+        return "wait until a new control-plane host is claimed"
     if names := short_list([host.name for host in _awaited(view)]):
         return f"reinstall {names}, or power them off and put new machines in their place in spec.hosts"
     return "power off the former control-plane hosts, whose API still answers"

@@ -85,6 +85,8 @@ def _answers_itself(view: ClusterView, host: HostView, value: str) -> bool:
     """Return True if this is a confirmation, and the machine that it gives up answers with a trusted key and is to stay."""
     if host.facts is None or host.leaving or view.deleting:
         return False
+    if view.rebuilding and confirmed_backup(view) is not None:  # it chooses another backup
+        return False
     if is_control_plane_lost(view) and successor_key(host):  # it was reverted, and has the same ID as before
         return False
     return value.startswith(f"{host.facts.machine_id}/")
@@ -102,7 +104,7 @@ def with_confirmation(view: ClusterView, state: StateRecord, host: HostView) -> 
 
 def with_ways_back(view: ClusterView, problems: list[Problem]) -> list[Problem]:
     """Return the problems with the way back for each host that may be reinstalled, and without those that a person has answered."""
-    if confirmed_backup(view) is not None:
+    if confirmed_backup(view) is not None and not view.rebuilding:
         lost = {host.name for host in former_hosts(view)}
         return [problem for problem in problems if not _follows_from_loss(problem, lost)]
     found = []

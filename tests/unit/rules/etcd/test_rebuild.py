@@ -5,12 +5,15 @@ from dataclasses import replace
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, Reason
 from sealcluster.core.errors import RefusedKey
 from sealcluster.core.facts import Backup
+from sealcluster.core.journal_steps import INIT_JOB
 from sealcluster.core.observed_cluster import BackupView
 from sealcluster.core.plan import Problem
-from sealcluster.phases.rebuild import BEGIN, DISMISS, Rebuild
+from sealcluster.core.state.kubeadm import InitRecord
+from sealcluster.phases.rebuild import BEGIN, DISMISS, SWITCH, Rebuild
 from sealcluster.pki.backup_key import backup_keys
 from sealcluster.render.fingerprint import fingerprint
 from sealcluster.rules.etcd import rebuild as rules
+from sealcluster.rules.joins.init_control_plane import init_digest
 from tables import table
 from unit.core import situations as s
 from unit.core.situations import Says
@@ -117,3 +120,33 @@ def test_the_next_step_towards_a_new_control_plane(changes, words):
 )
 def test_which_confirmation_begins_a_rebuild(changes, action):
     assert [planned.type for planned in Rebuild().plan(s.cluster(changes)).actions] == ([action] if action else [])
+
+
+BEGUN = [down(1), s.host("m1", host_key=KEY), s.state(rebuild="d", init=InitRecord(1, "m1")), s.record("restore", backup="7200-20")]
+STUCK = [BEGUN, NEWEST_REFUSED]
+OLDER = acknowledged(f"{ONE}@backup-3600-10")
+SUCCEEDED = s.ran("m1", INIT_JOB, init_digest(s.cluster().state.cluster_id, 1))
+
+
+@table(
+    "changes, action, remedy",
+    {
+        "its backup is intact": (BEGUN, None, None),
+        "that was refused": (STUCK, None, Says("the newer one on w1 is damaged", f"={ONE}@backup-3600-10 ")),
+        "no other is left": ([BEGUN, NO_COPIES], None, Says("no backup is known")),
+        "its worker is away": ([BEGUN, silent("w1")], None, Says("bring w1 back")),
+        "no new host is on record": ([STUCK, s.state(init=InitRecord(1)), s.host("m1", entry=None)], None, Says("wait until")),
+        "the new host has the snapshot": ([STUCK, s.facts("m1", parts=frozenset("d"))], None, None),
+        "the snapshot is the user's own": ([STUCK, s.record("restore", backup="")], None, None),
+        "another one is confirmed": ([STUCK, OLDER], SWITCH, None),
+        "in place of an intact one": ([BEGUN, OLDER], SWITCH, None),
+        "kubeadm runs": ([STUCK, OLDER, s.job("m1", INIT_JOB)], None, None),
+        "it has succeeded": ([STUCK, OLDER, SUCCEEDED], None, None),
+        "its host is away": ([STUCK, OLDER, silent("m1")], None, None),
+        "the cluster is deleted": ([STUCK, OLDER, s.DELETING], None, None),
+    },
+)
+def test_a_rebuild_that_has_begun_can_be_decided_anew(changes, action, remedy):
+    plan = Rebuild().plan(s.cluster(changes))
+    assert [planned.type for planned in plan.actions] == ([action] if action else [])
+    assert [problem.remedy for problem in plan.problems] == ([remedy] if remedy else [])

@@ -6,6 +6,10 @@ rebuild_etcd() {
 	doing='starting etcd from the snapshot'
 	database=$S/store/$snapshot
 	[ -s "$database" ] || fail "$doing: the snapshot is not on this host" 66
+	if [ "$(sha256sum <"$database" | cut -d ' ' -f 1)" != "$snapshot" ]; then
+		rm -f "$database" # so that the next attempt gets it again
+		fail "$doing: the snapshot was damaged on this host" 65
+	fi
 	data=$(sed -n 's/^ *dataDir: *//p' "$keep/kubeadm-init.yaml" | head -n 1)
 	data=$R${data:-/var/lib/etcd}
 	wal=$R$(sed -n -e 's/^ *wal-dir: *//p' -e '/^ *- name: wal-dir$/{n;s/^ *value: *//p;}' "$keep/kubeadm-init.yaml" | head -n 1)
