@@ -387,6 +387,9 @@ class _CountedWorkload:
     async def free_node(self, name: str, uid: str, value: str = OFF_FOR_GOOD) -> Remains:
         return await self._effects.change(f"workload: free {name}", lambda: self._inner.free_node(name, uid, value))
 
+    async def mark_node_silent(self, name: str, boot_id: str) -> None:
+        await self._effects.change(f"workload: mark {name} as silent", lambda: self._inner.mark_node_silent(name, boot_id))
+
     async def return_node(self, name: str) -> None:
         await self._effects.change(f"workload: return {name}", lambda: self._inner.return_node(name))
 

@@ -41,6 +41,17 @@ async def pods_on(client: KubeClient, name: str) -> list[dict[str, Any]]:
     return [pod async for pod in client.pages(PODS, fields=f"spec.nodeName={name}") if needs_eviction(pod) and not _is_given_up(pod)]
 
 
+async def mark_silent(client: KubeClient, name: str, boot_id: str) -> None:
+    """Set the condition Ready to Unknown, unless a kubelet has reported from another boot than this one."""
+    node = await client.find(NODES, name)
+    if node is None or not (facts := node_facts(node)).ready or facts.boot_id != boot_id:
+        return
+    unknown = {"status": "Unknown", "reason": "NodeStatusUnknown", "message": "Its machine was given up as lost."}
+    conditions = [each | unknown if each["type"] == "Ready" else each for each in node["status"]["conditions"]]
+    patch = {"metadata": {"resourceVersion": node["metadata"]["resourceVersion"]}, "status": {"conditions": conditions}}
+    await client.patch(NODES, name, patch, subresource="status")
+
+
 async def remove_our_taint(client: KubeClient, name: str) -> None:
     """Put the Node into service again, unless somebody else has taken it out."""
     node = await client.find(NODES, name)

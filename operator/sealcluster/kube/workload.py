@@ -33,7 +33,7 @@ from sealcluster.kube.drain import evict_round
 from sealcluster.kube.errors import Conflict, NotFound, Unavailable
 from sealcluster.kube.kubelets import KUBELET_SECONDS, kubelet_error
 from sealcluster.kube.leader_leases import leader_leases, lease_refusal, pod_refusal
-from sealcluster.kube.lost_node import free_round, pods_on, remove_our_taint
+from sealcluster.kube.lost_node import free_round, mark_silent, pods_on, remove_our_taint
 from sealcluster.kube.named_images import named_images
 from sealcluster.kube.network import first_pod_error, network_objects, pod_warning
 from sealcluster.kube.nodes import Taint, cordon_patch, dns_ready, node_facts, node_patch, unsettled_pods
@@ -115,6 +115,7 @@ class KubeWorkload:
     network_objects = _sent(network_objects)
     leader_leases = _sent(leader_leases)
     lease_refusal = _sent(lease_refusal)
+    mark_node_silent = _sent(on_conflict(PATCH_ATTEMPTS)(mark_silent))
     return_node = _sent(on_conflict(PATCH_ATTEMPTS)(remove_our_taint))
     dependents = _sent(discovery.dependents)
     named_images = _sent(named_images)

@@ -23,6 +23,7 @@ from sealcluster.core.etcd.quorum import etcd_state
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import HOST_PODS_JOB, RETURN_JOB
 from sealcluster.core.ops import (
+    AdmitWrites,
     Job,
     Op,
     PrepareRestore,
@@ -55,7 +56,9 @@ from sealcluster.phases.steps.etcd_lock import add_or_promote
 from sealcluster.phases.steps.requests import record_refusal
 from sealcluster.rules import waits
 from sealcluster.rules.etcd.after_restore import hosts_with_former_addresses, next_refresh, pending_after_restore
+from sealcluster.rules.etcd.health import FULL, exceeds
 from sealcluster.rules.etcd.restore import (
+    ADMIT_JOB,
     PREPARE_JOB,
     RESTORE_JOB,
     RESUME_JOB,
@@ -97,6 +100,7 @@ STOP = ActionType("stop", "stop the control plane", Stops.CLUSTER)
 RETURN = ActionType("return", "return to the earlier static pods", Stops.CLUSTER)
 RESTORE = ActionType("restore", "restore the snapshot", Stops.CLUSTER)
 RECORD = ActionType("record", "record the restored etcd", Stops.NOTHING)
+ADMIT = ActionType("admit-writes", "make the restored etcd writable", Stops.CLUSTER)
 ADD = ActionType("add", "add {subject} to the restored etcd", Stops.CLUSTER)
 START = ActionType("start", "start etcd as a new member", Stops.CLUSTER)
 PROMOTE = ActionType("promote", "make {subject} a voting member of etcd", Stops.CLUSTER)
@@ -114,6 +118,7 @@ _JOBS = {
     STOP: STOP_JOB,
     RETURN: RETURN_JOB,
     RESTORE: RESTORE_JOB,
+    ADMIT: ADMIT_JOB,
     ADD: ETCD_JOB,
     START: START_JOB,
     PROMOTE: ETCD_JOB,
@@ -387,6 +392,11 @@ def _plan_joins(view: ClusterView, source: HostView) -> PhasePlan:
         record = _action(view, RECORD, why="it has a new cluster ID", waiting_for=wait)
         return PhasePlan((record,), done=len(hosts), total=total)
 
+    # Once is enough: if live objects fill the quota, the phase `etcd-space` tells what helps.
+    if (etcd.alarms or exceeds(etcd.database, FULL)) and len(etcd.members) == 1 and not has_done(view, source, ADMIT_JOB):
+        admit = _action(view, ADMIT, source.name, why="its data are from an etcd that was full or had an alarm")
+        return PhasePlan((admit,), done=len(hosts), total=total)
+
     others = [host for host in hosts if host is not source]
     back = [host for host in others if host.leaving and _runs_old_etcd(view, host)]
     stops = [_action(view, STOP, host.name, why="it was lost, and is back with the old data") for host in back]
@@ -455,7 +465,7 @@ async def _run_job(context: Context, view: ClusterView, action: Action) -> None:
     if action.type in (RETURN, RESTORE):
         await _change_record(context, view, lambda state: _record_replacement(view, state))
     identity = restore_digest(view, view.state.restore.request)
-    timeout = 3600 if action.type in (PREPARE, RESTORE) else 300
+    timeout = 3600 if action.type in (PREPARE, RESTORE, ADMIT) else 300
     job = Job(action.job, identity, _operation(view, action), timeout)
     await context.executor.run(action.host, job, reason=Reason.RESTORE_FAILED)
 
@@ -477,6 +487,7 @@ def _operation(view: ClusterView, action: Action) -> Op:
         STOP: StopControlPlane(),
         RETURN: StopControlPlane(record.version),
         RESTORE: RestoreSnapshot(revision),
+        ADMIT: AdmitWrites(),
         RESUME: ResumeControlPlane(),
     }
     return simple[action.type]

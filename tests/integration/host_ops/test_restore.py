@@ -16,7 +16,9 @@ import pytest
 
 from sealab.gobuild import binaries, binary
 from sealcluster.core.ops import (
+    AdmitWrites,
     EtcdMember,
+    KubeadmInit,
     PrepareRestore,
     RestoreSnapshot,
     ResumeControlPlane,
@@ -25,8 +27,9 @@ from sealcluster.core.ops import (
     TakeSnapshot,
 )
 from sealcluster.core.ports import FactsQuery
+from sealcluster.render.yaml_writer import dump
 from sshkit.machine import OURS, job, machine
-from sshkit.ops import do, done
+from sshkit.ops import KUBELET_CONF, blob, do, done
 from sshkit.sandbox import wait_for
 
 OTHERS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler")
@@ -350,3 +353,65 @@ async def test_a_member_that_is_left_alone_becomes_a_cluster_with_its_own_data(p
     assert (m1.value("later"), revision_now(m1) > seen) == ("yes", True)
     assert len(m1.insist("member", "list").splitlines()) == 1
     assert m1.made.file("/var/lib/etcd/member.before-restore/snap/db").exists()
+
+
+QUOTA = 8 << 20
+
+
+def fill(host, keys):
+    """Give etcd a small quota, and write to these keys until it raises its alarm."""
+    manifest, former = host.made.file("/etc/kubernetes/manifests/etcd.yaml"), host.kubelet.process
+    manifest.write_text(manifest.read_text().replace("    image:", f"    - --quota-backend-bytes={QUOTA}\n    image:"))
+    wait_for(lambda: host.kubelet.process is not former and host.healthy(), "etcd to restart", 60)
+    put = [host.etcdctl, f"--endpoints={host.client}", "put"]
+
+    def is_full():
+        return b"space exceeded" in subprocess.run([*put, next(keys)], input=b"x" * (1 << 19), capture_output=True, check=False).stderr
+
+    wait_for(is_full, "etcd to be full", 60)
+
+
+def accepts_a_large_write(host):
+    return subprocess.run([host.etcdctl, f"--endpoints={host.client}", "put", "new"], input=b"x" * (1 << 20), check=False).returncode == 0
+
+
+async def test_the_snapshot_of_a_full_etcd_is_restored_and_made_writable(alone):
+    fill(alone, itertools.repeat("key"))
+    revision = await take(alone)
+    for op in (PrepareRestore(revision), StopControlPlane(), RestoreSnapshot(revision)):
+        assert (await step(alone, "a", op)).rc == 0
+    assert alone.value("kept") == "yes"
+    assert "space exceeded" in alone.ask("put", "new", "yes").stderr, "a restore keeps the alarm"
+    await done(alone.made, AdmitWrites())
+    assert (accepts_a_large_write(alone), alone.value("kept")) == (True, "yes")
+
+
+# Starts etcd as `kubeadm init` does, and tries to write for a while.
+KUBEADM = """#!/bin/sh
+[ "$1" = init ] || exit 0
+cp @ROOT@/etcd.yaml @ROOT@/new.yaml && mv @ROOT@/new.yaml @ROOT@/etc/kubernetes/manifests/etcd.yaml
+echo admin >@ROOT@/etc/kubernetes/admin.conf
+for _ in $(seq @TRIES@); do
+	head -c 1048576 /dev/zero | @ROOT@/proc/4711/root/usr/local/bin/etcdctl put new && exit 0
+	sleep 0.5
+done
+exit 1
+"""
+
+
+@pytest.mark.parametrize("filling", ["history", "objects"])
+async def test_a_rebuild_from_a_full_etcd_can_write_or_names_the_quota(alone, filling):
+    fill(alone, itertools.repeat("key") if filling == "history" else map(str, itertools.count()))
+    await take(alone)
+    made, member = alone.made, (alone.name, alone.peer)
+    made.file("/etc/kubernetes/manifests/etcd.yaml").rename(made.file("/etcd.yaml"))
+    if filling == "objects":  # a defragmentation frees some room even then
+        made.file("/etcd.yaml").write_text(made.file("/etcd.yaml").read_text().replace(str(QUOTA), str(QUOTA // 2)))
+    wait_for(lambda: alone.kubelet.text is None, "etcd to stop", 60)
+    made.file("/etc/kubernetes/kubelet.conf").write_text(KUBELET_CONF)
+    made.box.tool("kubeadm", KUBEADM.replace("@ROOT@", str(made.box.root)).replace("@TRIES@", "120" if filling == "history" else "10"))
+    snapshot = blob(made, (made.box.state / "snapshots/1.db").read_bytes())
+    config = dump([{"kind": "ClusterConfiguration"}]).encode()
+    result = await do(made, KubeadmInit(config, snapshot=snapshot, member=member, etcd_image="etcd"))
+    assert (result.rc, "raise quota-backend-bytes" in result.log) == ((0, False) if filling == "history" else (1, True)), result.log
+    assert alone.value("kept") == "yes"

@@ -23,6 +23,7 @@ from sealcluster.core.ports import PKI, ApiServer
 from sealcluster.core.ports.workload import OUT_OF_SERVICE, Remains
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.named_images import DEFINITIONS
+from sealcluster.kube.nodes import node_facts
 from sealcluster.kube.resources import (
     CERTIFICATE_REQUESTS,
     DAEMON_SETS,
@@ -417,6 +418,17 @@ async def test_the_pods_of_a_lost_node_go_once_it_is_not_ready(workload: KubeWor
     assert (await workload.facts()).nodes["w1"].taints == ((OUT_OF_SERVICE, "nodeshutdown", "NoExecute"),)
     assert await client.find(PODS, "lost-0", "default") is None
     assert await client.delete(PODS, "lost-1", "default", at_once=True)
+
+
+async def test_a_node_is_marked_as_silent_unless_another_boot_has_reported(
+    workload: KubeWorkload, client: KubeClient, node: dict[str, Any]
+) -> None:
+    status = {"conditions": [{"type": "Ready", "status": "True"}, {"type": "DiskPressure", "status": "True"}], "nodeInfo": {"bootID": "b"}}
+    await client.patch(NODES, "w1", {"status": status}, subresource="status")
+    for boot_id, is_silent in (("a", False), ("b", True)):
+        await workload.mark_node_silent("w1", boot_id)
+        found = node_facts(await client.get(NODES, "w1"))
+        assert (found.uid, found.stale, found.pressure) == (node["metadata"]["uid"], is_silent, ("DiskPressure",))
 
 
 async def test_images_are_found_in_templates_and_custom_resources(workload: KubeWorkload, client: KubeClient) -> None:

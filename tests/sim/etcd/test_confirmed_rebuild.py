@@ -164,6 +164,22 @@ def test_the_next_backup_is_offered_if_the_confirmed_one_is_lost_after_the_begin
     simulate(ONE, scenario)
 
 
+def test_three_hosts_do_not_wait_for_the_former_nodes_and_keep_them():
+    async def scenario(sim):
+        await backed_up(sim)
+        uids = {name: node.uid for name, node in sim.kube.nodes.items()}
+        for name in ("m1", "m2", "m3"):
+            sim.model.reinstall(sim.machine(name))
+        await confirm(sim)
+        await sim.until(lambda report: report.view.rebuilding, 300)
+        await sim.until(lambda report: report.view.cluster.reachable and "nodes" not in report.view.state.restore.pending, 900)
+        assert [sim.kube.nodes[name].ready for name in ("m2", "m3")] == [False, False]
+        await sim.settled(3000)
+        assert {name: node.uid for name, node in sim.kube.nodes.items()} == uids
+
+    simulate(cluster("m1", "m2", "m3", "w1"), scenario)
+
+
 def test_a_reverted_machine_is_confirmed_with_the_key_that_it_still_has():
     async def scenario(sim):
         await backed_up(sim)

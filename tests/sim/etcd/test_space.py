@@ -1,6 +1,7 @@
 """Members are defragmented one at a time, and a full etcd is named and repaired."""
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 
@@ -8,6 +9,7 @@ from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.conditions import Reason
 from sealcluster.core.facts import EtcdAlarm
 from sealcluster.core.journal_steps import DEFRAGMENT_JOB
+from sim.etcd.common import restore, snapshot, stalled
 from sim.simulate import cluster, job_runs, simulate
 from simulator.model.etcd import MIB
 
@@ -126,3 +128,21 @@ def test_damaged_data_are_named_and_no_alarm_is_cleared():
         assert sim.work() == {}
 
     simulate(cluster("m1"), scenario)
+
+
+@pytest.mark.parametrize("filling", ["history", "objects"])
+def test_the_snapshot_of_a_full_etcd_comes_back_writable_or_the_status_names_the_quota(filling):
+    async def scenario(sim):
+        await sim.settled()
+        request = await snapshot(sim)
+        content = sim.machine("m1").snapshot_contents[int(request.partition("/")[2])]
+        alarms = frozenset({EtcdAlarm("NOSPACE", "1")})
+        content["space"] = replace(content["space"], size=2048 * MIB, alarms=alarms, **{filling: 2048 * MIB})
+        await restore(sim, request)
+        assert sim.kube.etcd.alarm is (filling == "objects")
+        if filling == "objects":
+            await stalled(sim, "Or raise quota-backend-bytes")
+            sim.kube.etcd.alarm = False
+        await sim.settled()
+
+    simulate(cluster(*THREE), scenario)

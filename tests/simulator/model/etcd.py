@@ -45,6 +45,16 @@ class Member:
     """True if it runs on the data that its machine has in place of the cluster's. It has the ID of the true member."""
 
 
+@dataclass(frozen=True)
+class Space:
+    """What a copy of a member's database has beside the objects. A restore keeps all of it."""
+
+    objects: int
+    history: int
+    size: int
+    alarms: frozenset[EtcdAlarm]
+
+
 @dataclass
 class EtcdCluster:
     """The replicated member list. `alive` returns whether a member's process answers its peers."""
@@ -121,6 +131,26 @@ class EtcdCluster:
     def defragment(self, member: Member) -> None:
         """Shrink the member's database to the objects and their history."""
         member.size = member.used = self.objects + self.history
+
+    def space_of(self, machine: str) -> Space:
+        """Return what a copy of the database on this machine has."""
+        size = max((member.size for member in self.members.values() if member.machine == machine), default=0)
+        return Space(self.objects, self.history, size, frozenset(self.alarms))
+
+    def inherit(self, space: Space) -> None:
+        """Give a restored etcd what its database has."""
+        self.objects, self.history, self.alarms = space.objects, space.history, set(space.alarms)
+        for member in self.members.values():
+            member.size = space.size
+
+    def admit_writes(self) -> None:
+        """Do what the hosts' function of this name does. The next write raises the alarm again if the objects fill the quota."""
+        self.alarms.clear()
+        for member in self.members.values():
+            if self.database(member).size >= self.quota(member) * 9 // 10:
+                self.compact()
+                self.defragment(member)
+        self.write(0)
 
     def database(self, member: Member) -> EtcdDatabase:
         """``etcdctl endpoint status``."""

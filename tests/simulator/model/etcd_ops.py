@@ -12,6 +12,7 @@ from sealcluster.core.etcd.data_identity import DataMark
 from sealcluster.core.facts import Snapshot
 from sealcluster.core.images.resolved import version_numbers
 from sealcluster.core.ops import (
+    AdmitWrites,
     ClearSpaceAlarm,
     CompareMembers,
     DefragmentEtcd,
@@ -30,6 +31,7 @@ from simulator.model.content_ops import read_parts
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS, version_in
 from simulator.model.etcd import EtcdCluster, Member
 from simulator.model.execution import Execution, Failed, simulates
+from simulator.model.kube import ModelKube
 from simulator.model.machine import ETCD_DATA, MANIFESTS
 from simulator.model.restart_ops import ON_TRIAL
 
@@ -50,6 +52,8 @@ CONTENT = (
     "admins_bound",
 )
 """Attributes of a cluster that are in its etcd."""
+SPACE = "space"
+"""The key under which a copy of the database has its `Space`, beside those attributes."""
 
 
 @simulates(TakeSnapshot, seconds=(1.0, 60.0))
@@ -66,7 +70,7 @@ async def take_snapshot(run: Execution, op: TakeSnapshot) -> None:
     taken = run.now
     mark = planes.etcd_of(machine, kube).mark(taken)
     _check_data(run, op, mark)
-    content = copy.deepcopy(planes.etcd_of(machine, kube).content or {name: getattr(kube, name) for name in CONTENT})
+    content = _copy_of_database(run, kube)
     await run.spend(1.0)
     if machine.damages_snapshots:
         raise Failed(1, "taking a snapshot of etcd: the snapshot is damaged: database is invalid")
@@ -186,6 +190,13 @@ async def clear_space_alarm(run: Execution, _op: ClearSpaceAlarm) -> None:
     etcd.write(0)
 
 
+@simulates(AdmitWrites, seconds=(0.2, 60.0))
+async def admit_writes(run: Execution, _op: AdmitWrites) -> None:
+    """Clear all alarms, and make room."""
+    await run.spend(1.0)
+    _answering_member(run, "making the restored etcd writable")[0].admit_writes()
+
+
 @simulates(StopControlPlane, seconds=(1.0, 40.0))
 async def stop_control_plane(run: Execution, op: StopControlPlane) -> None:
     """Move the manifests aside, or those of an earlier version. The kubelet then ends the pods."""
@@ -245,7 +256,12 @@ def _read_member(run: Execution) -> dict[str, Any]:
         raise Failed(66, "preparing the restore of etcd: this host has no data of etcd")
     if (member := kube.etcd.members.get(planes.member_of(run.machine) or "")) and member.crash:
         raise Failed(1, f"preparing the restore of etcd: {member.crash}")
-    return copy.deepcopy(planes.etcd_of(run.machine, kube).content or {name: getattr(kube, name) for name in CONTENT})
+    return _copy_of_database(run, kube)
+
+
+def _copy_of_database(run: Execution, kube: ModelKube) -> dict[str, Any]:
+    etcd = run.model.control_planes.etcd_of(run.machine, kube)
+    return copy.deepcopy(etcd.content or {name: getattr(kube, name) for name in CONTENT}) | {SPACE: etcd.space_of(run.machine.name)}
 
 
 @simulates(ResumeControlPlane, seconds=(0.2, 2.0))
@@ -273,13 +289,14 @@ async def restore_snapshot(run: Execution, op: RestoreSnapshot) -> None:
     uid = machine.snapshot_uids.get(op.revision, planes.etcd_of(machine, kube).uid)
     kube.etcd.content = {name: getattr(kube, name) for name in CONTENT}
     kube.former_etcd.append(kube.etcd)
-    for name, value in content.items():
-        setattr(kube, name, copy.deepcopy(value))
+    for name in CONTENT:
+        setattr(kube, name, copy.deepcopy(content[name]))
     cluster_id = hashlib.sha256(run.job.digest.encode()).hexdigest()[:16]
     kube.etcd = EtcdCluster(
         cluster_id, kube.etcd.alive, own_quota=kube.etcd.own_quota, uid=uid, version=_minor(_image_in(machine.aside["etcd.yaml"]))
     )
     member = kube.etcd.found(machine.owner.name if machine.owner else "", machine.peer_url, machine.name)
+    kube.etcd.inherit(content[SPACE])
     _set_data_aside(run, "before-restore")
     machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
     machine.prepared, machine.restores = None, machine.restores | {run.job.digest}

@@ -261,6 +261,12 @@ class ModelWorkload:
         pods = self._objects(await self._kube(f"listing the pods of {node}")).select("v1", "Pod")
         return [pod for pod in pods if pod["spec"].get("nodeName") == node]
 
+    async def mark_node_silent(self, name: str, boot_id: str) -> None:
+        """End the grace of a Node whose last report is from this boot."""
+        node = (await self._writable(f"marking node {name} as silent")).nodes.get(name)
+        if node is not None and node.ready and node.boot_id == boot_id:
+            node.ready, node.stale, node.seen_at = False, True, float("-inf")
+
     async def return_node(self, name: str) -> None:
         """Remove the out-of-service taint of an outage."""
         node = (await self._writable(f"returning node {name}")).nodes.get(name)

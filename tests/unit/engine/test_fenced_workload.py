@@ -18,7 +18,7 @@ CHANGES = {
     *("apply_object", "patch_object", "delete_object"),
     *("patch_node", "set_unschedulable", "free_node", "return_node", "delete_node", "evict_pods", "move_dns_pod"),
     *("ensure_token", "renew_tokens", "delete_bootstrap_tokens", "encrypt_secrets", "bind_roles", "decide"),
-    *("change_kubeadm_configuration", "write_canary"),
+    *("change_kubeadm_configuration", "write_canary", "mark_node_silent"),
 }
 
 

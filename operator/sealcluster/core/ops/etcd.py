@@ -51,6 +51,11 @@ class ClearSpaceAlarm(Op):
     """Clear etcd's alarm NOSPACE, so that it accepts writes again. Fails if etcd has another alarm."""
 
 
+@operation(script="op_admit_writes", repeatable=True, secrets={}, unit="", destroys=None)
+class AdmitWrites(Op):
+    """Clear all alarms that a restored etcd has inherited. If it is full, drop its history and shrink its database."""
+
+
 @operation(script="op_patch_etcd", repeatable=False, secrets={}, unit="", destroys=None)
 class PatchEtcd(Op):
     """Restart the control plane of this host with another tag of etcd's image. Safe to repeat."""

@@ -110,6 +110,9 @@ class Workload(Protocol):
     async def free_node(self, name: str, uid: str, value: str = OFF_FOR_GOOD) -> Remains:
         """Taint the Node with this UID as out of service. If it is not Ready, delete its pods without waiting for its kubelet."""
 
+    async def mark_node_silent(self, name: str, boot_id: str) -> None:
+        """Set the Node's condition Ready to Unknown, if its last report is from this boot. Kubernetes would do that a minute later."""
+
     async def return_node(self, name: str) -> None:
         """Remove that taint from the Node, if its value is `OFF_FOR_NOW`."""
 

@@ -19,7 +19,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.pki.leaf_certificates import SUPER_ADMIN_MINOR
 from sealcluster.render.kubeadm.documents import render_init
-from sealcluster.rules.etcd.after_restore import Refresh, former_nodes, host_pods_digest
+from sealcluster.rules.etcd.after_restore import Refresh, former_nodes, host_pods_digest, inherited_ready_nodes
 from sealcluster.rules.joins.missing_nodes import with_rejoins_allowed
 from sealcluster.rules.kubeadm.kubeadm_inputs import api_server_files, cluster_inputs, node_inputs
 from sealcluster.rules.kubeadm.kubernetes_versions import kubeadm_parts
@@ -89,6 +89,8 @@ async def delete_former_nodes(context: Context, view: ClusterView) -> None:
     """Delete the Nodes that the snapshot has brought back, and let the hosts whose Nodes it lacks join again."""
     for node in former_nodes(view):
         await context.executor.workload.delete_node(node.name, node.uid)
+    for node in inherited_ready_nodes(view):
+        await context.executor.workload.mark_node_silent(node.name, node.boot_id)
     if with_rejoins_allowed(view, view.state) != view.state:
         await context.executor.update_state(lambda state: with_rejoins_allowed(view, state))
     await _free_hosts_again(context, view)

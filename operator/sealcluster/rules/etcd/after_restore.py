@@ -88,6 +88,18 @@ def former_nodes(view: ClusterView) -> list[NodeFacts]:
     return [node for node in nodes if not _may_own_node(view, view.hosts.get(node.name))]
 
 
+def inherited_ready_nodes(view: ClusterView) -> list[NodeFacts]:
+    """Return the Nodes that are Ready only in the snapshot, and that new machines wait for. kubeadm refuses the name of a Ready Node."""
+    found = []
+    for name in view.state.released:
+        host, node = view.hosts.get(name), view.cluster.nodes.get(name)
+        if host is None or host.facts is None or node is None or not node.ready:
+            continue
+        if not view.joined(host) and not running_job(host, JOIN_JOB):
+            found.append(node)
+    return found
+
+
 def _may_own_node(view: ClusterView, host: HostView | None) -> bool:
     """Return whether the Node with the host's name is, or may be, that of its present membership."""
     if host is None:

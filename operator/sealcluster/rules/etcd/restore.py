@@ -12,6 +12,7 @@ from sealcluster.rules.removal.host_removal import acknowledged, out_of_reach
 PREPARE_JOB = "etcd-restore-prepare"
 STOP_JOB = "etcd-restore-stop"
 RESTORE_JOB = "etcd-restore"
+ADMIT_JOB = "etcd-restore-admit"
 START_JOB = "etcd-restore-start"
 RESUME_JOB = "etcd-restore-resume"
 

@@ -6,6 +6,7 @@ from sealcluster.rules.etcd.after_restore import (
     former_nodes,
     host_pods_digest,
     hosts_with_former_addresses,
+    inherited_ready_nodes,
     is_kubeadm_config_outdated,
     next_refresh,
     pending_after_restore,
@@ -31,6 +32,7 @@ from unit.core.situations import (
     job,
     names_of,
     no_node,
+    node,
     not_joined,
     ran,
     record,
@@ -108,6 +110,22 @@ def test_who_writes_which_parts(situation, expected):
 )
 def test_when_the_node_of_a_released_host_is_deleted(situation, names):
     assert names_of(former_nodes(cluster(state(released=("w1",)), record("restore", snapshot_time=NOW - HOUR), situation))) == names
+
+
+@table(
+    "situation, names",
+    {
+        "a new machine has yet to join": ([], "w1"),
+        "no host was released": (state(released=()), ""),
+        "the host is gone": (having(hosts={}), ""),
+        "it cannot be asked": (unreachable("w1"), ""),
+        "it is joining": (job("w1", JOIN_JOB), ""),
+        "it has joined": (ran("w1", JOIN_JOB), ""),
+        "the Node is not Ready": (node("w1", ready=False), ""),
+    },
+)
+def test_which_node_is_ready_only_in_the_snapshot(situation, names):
+    assert names_of(inherited_ready_nodes(cluster(state(released=("w1",)), facts("w1", journal={}), situation))) == names
 
 
 @table(

@@ -1,5 +1,5 @@
 # Functions for `kubeadm init` on the content of a snapshot, after all control-plane hosts were lost.
-# Uses: etcd_data
+# Uses: etcd_data etcd_space static_pods
 
 # rebuild_etcd: makes the snapshot in the host's store etcd's data. No etcd has run here, so kubeadm's configuration tells where they belong.
 rebuild_etcd() {
@@ -20,4 +20,20 @@ rebuild_etcd() {
 	mkdir -p "$data" && chmod 700 "$data" || fail "$doing: making $data failed: $(disk_usage "$data")"
 	build_data 0 "$S/snapshots/etcdutl"
 	use_data || fail "$doing: writing $data failed: $(disk_usage "$data")"
+}
+
+# with_writable_etcd <command>...: runs the command, which starts etcd and writes to it. Meanwhile, etcd is made writable as soon as it answers.
+with_writable_etcd() {
+	until read_space && (admit_writes); do sleep 2; done >in/admitting 2>&1 &
+	admitting=$!
+	"$@"
+	written_rc=$?
+	kill_tree "$admitting"
+	wait "$admitting" 2>/dev/null
+	[ "$written_rc" != 0 ] || return 0
+	tail -n 1 in/admitting >&2
+	if read_space && is_full; then
+		fail "$doing: its objects fill the quota of $quota bytes; raise quota-backend-bytes in spec.kubeadm.cluster.etcd.local.extraArgs"
+	fi
+	return "$written_rc"
 }

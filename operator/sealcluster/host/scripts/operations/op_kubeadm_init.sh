@@ -18,7 +18,7 @@ rmdir "$R/var/lib/etcd/lost+found" 2>/dev/null # kubeadm refuses a new disk for 
 ignored=SystemVerification
 [ -z "$snapshot" ] || rebuild_etcd
 skip=$(skipping kubeconfig)
-watching_pods kubeadm init --config "$keep/kubeadm-init.yaml" --skip-certificate-key-print --skip-token-print \
+${snapshot:+with_writable_etcd} watching_pods kubeadm init --config "$keep/kubeadm-init.yaml" --skip-certificate-key-print --skip-token-print \
 	--ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
 forget_etcd_image
 # With systemd-resolved, init stores this host's resolvConf for all kubelets, and a host without that file could start no pod. On its own, the phase
