@@ -32,7 +32,7 @@ SealCluster the [`status`](#status). Unknown fields are refused. `kubectl explai
 | Type | Value |
 |---|---|
 | address | IPv4 address; in a field whose name ends in `IPv6`, an IPv6 address. No DNS name |
-| network | one IPv4 network without host bits, such as `10.96.0.0/22`; in a field whose name ends in `IPv6`, an IPv6 network |
+| network | one IPv4 network without host bits, such as `10.96.0.0/16`; in a field whose name ends in `IPv6`, an IPv6 network |
 | port | integer from 1 to 65535 |
 | duration | whole numbers with units, such as `1h30m`: y (365 days), w, d, h, m (minutes) or s |
 | Secret | `{name: NAME}`: a Secret in the namespace of the SealCluster |

@@ -18,7 +18,7 @@ from sealcluster.api.crd import structural
 from sealcluster.api.messages import sentence_for
 from sealcluster.api.scalars import DNS_LABEL_PATTERN
 from sealcluster.api.spec import SealClusterSpec
-from sealcluster.api.validation.immutable_fields import OPTIONAL
+from sealcluster.api.validation.immutable_fields import INHERITED, OPTIONAL
 
 ROOT = Path(__file__).resolve().parent.parent
 TARGET = ROOT / "crds" / "sealclusters.sealcluster.io.yaml"
@@ -91,13 +91,26 @@ def _immutability_rules(model: type[ApiModel], path: str = "spec") -> list[dict[
                 same = f"self.{field} == oldSelf.{field}"
                 if field in OPTIONAL:
                     same = f"(has(self.{field}) ? has(oldSelf.{field}) && {same} : !has(oldSelf.{field}))"
-                rule = f"!has(oldSelf.status.initialized) || !oldSelf.status.initialized || {same}"
-                rules.append(
-                    {"rule": rule, "message": f"cannot be changed: {mark.why}; restore the previous value", "fieldPath": f".{field}"}
-                )
+                entry = {"rule": same, "message": f"cannot be changed: {mark.why}; restore the previous value", "fieldPath": f".{field}"}
+                if field in INHERITED:
+                    entry |= _inherited_rule(field, mark)
+                rules.append(entry | {"rule": f"!has(oldSelf.status.initialized) || !oldSelf.status.initialized || {entry['rule']}"})
         if isinstance(info.annotation, type) and issubclass(info.annotation, ApiModel):
             rules += _immutability_rules(info.annotation, field)
     return rules
+
+
+def _inherited_rule(field: str, mark: Immutable) -> dict[str, str]:
+    """Returns the rule and the message for a field that may be left out, and written out with the value that the status shows.
+
+    Where neither the status nor the old spec tells the value, the operator compares it with the records.
+    """
+    new, old, shown = f"self.{field}", f"oldSelf.{field}", f"oldSelf.status.{field.removeprefix('spec.')}"
+    is_shown = f"has({shown.rpartition('.')[0]})"
+    return {
+        "rule": f"!has({new}) || (has({old}) && {new} == {old}) || ({is_shown} ? {new} == {shown} : !has({old}))",
+        "messageExpression": f"'cannot be changed from ' + ({is_shown} ? {shown} : {old}) + ': {mark.why}; restore the previous value'",
+    }
 
 
 def _patterns_to_rules(schema: dict[str, Any]) -> None:

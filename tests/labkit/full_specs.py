@@ -16,6 +16,8 @@ VALUES = {
     ".hosts[].nodeIP": "192.0.2.11",
     ".hosts[].nodeIPv6": "fd00::11",
     ".hosts[].maintenance": False,
+    ".network.podSubnet": "10.72.0.0/13",
+    ".network.serviceSubnet": "10.96.0.0/16",
     ".network.podSubnetIPv6": "fd00:1::/56",
     ".network.serviceSubnetIPv6": "fd00:2::/112",
     ".endpoint.address": "192.0.2.10",

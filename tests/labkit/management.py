@@ -7,9 +7,10 @@ from typing import Any
 from labkit.chart import NAMESPACE
 from labkit.cluster import Cluster
 from sealab.machines import Machine
+from sealcluster.api import Network
 from sealcluster.kube.lease import MEMBERS
 
-MASQUERADE = "iptables -t nat -A POSTROUTING -s 100.64.0.0/10 ! -d 100.64.0.0/10 -j MASQUERADE"
+MASQUERADE = f"iptables -t nat -A POSTROUTING -s {Network().pods} ! -d {Network().pods} -j MASQUERADE"
 """What every real pod network does and the lab's does not: pods reach machines outside of their cluster."""
 
 

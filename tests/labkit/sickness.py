@@ -96,7 +96,7 @@ FAULTS = {
     "missing-cni-configuration": Fault("rm /etc/cni/net.d/*", ".*cni plugin not initialized"),
     # Like coredns/deployment#87.
     "wrong-bridge-address": Fault(
-        "ip -4 address flush dev cni0 && ip address add 100.127.0.1/24 dev cni0", "a pod gets no network: .*cni0", FIVE_MINUTES
+        "ip -4 address flush dev cni0 && ip address add 10.79.255.1/24 dev cni0", "a pod gets no network: .*cni0", FIVE_MINUTES
     ),
     "damaged-etcd-database": Fault(
         "pid=$(crictl inspect -o go-template --template '{{.info.pid}}' $(crictl ps -q --name '^etcd$')) && kill -STOP $pid && "

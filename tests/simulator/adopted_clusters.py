@@ -120,6 +120,7 @@ class Owner:
         assert sim.desired is not None
         self._sim, self._rng, self._counts = sim, rng, counts
         self._spec: dict[str, Any] = {**sim.desired.spec.dump(), "adopt": True, "images": [], "certificates": {"extraSANs": FOREIGN_NAMES}}
+        self._spec["network"] |= specs.NETWORKS
         self._annotations: dict[str, str] = {}
         self._follows_remedies = rng.random() < 0.5
         self._traits: list[tuple[Machine, Trait]] = []
@@ -154,12 +155,12 @@ class Owner:
         return found
 
     async def _disown(self) -> None:
-        sim, rng, network = self._sim, self._rng, specs.spec().network
+        sim, rng = self._sim, self._rng
         await sim.operators[-1].kill()
         kube = sim.model.kube_of(sim.state_id())
         assert kube is not None
         self._kube = kube
-        foreign.disown(sim.model, sim.state_id(), {"podSubnet": str(network.pod_subnet), "serviceSubnet": str(network.service_subnet)})
+        foreign.disown(sim.model, sim.state_id())
         sim.management = FakeManagement(sim.name)
         self._draw_traits(rng.randrange(3))
         workers = [machine for machine in sim.model.machines.values() if machine.name.startswith("w")]

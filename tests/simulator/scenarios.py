@@ -95,7 +95,7 @@ def edit(
         await sim.run_until(ready, PATIENCE)
         if created is not None:
             sim.submit(before)
-            await sim.until(lambda r: r.view.spec == before and r.ready, PATIENCE)
+            await sim.until(lambda r: r.view.spec == specs.in_force(before, r.view) and r.ready, PATIENCE)
         await sim.operators[-1].kill()
         sim.submit(after)
         await sim.run_until(lambda r: r.ready and not r.view.leaving, PATIENCE, crash_at, side)
@@ -187,7 +187,7 @@ def take_back(before: SealClusterSpec, after: SealClusterSpec, seed: int, crash_
     async def scenario(sim: Simulation) -> None:
         version = (await sim.run_until(ready, PATIENCE)).view.version
         sim.submit(after)
-        await sim.until(lambda r: r.view.spec == after and r.ready, PATIENCE)
+        await sim.until(lambda r: r.view.spec == specs.in_force(after, r.view) and r.ready, PATIENCE)
         await sim.operators[-1].kill()
         first = sim.model.machine(str(before.control_plane()[0].name))
         revision = next(s.revision for s in first.snapshots if s.version == version)

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from sealcluster.api import SealClusterSpec
+from sealcluster.api import Network, SealClusterSpec
+from sealcluster.api.subnets import with_subnets
+from sealcluster.core.view import ClusterView
 from simulator.model.images import CNI, NEWER, ROOTFS
 
 
@@ -36,6 +38,15 @@ def spec(masters: int = 1, workers: int = 0, **more: Any) -> SealClusterSpec:
 
 OS_UPDATES = {"task": {"configMapKeyRef": {"name": "os", "key": "update.sh"}}, "reboot": "IfRequired"}
 """spec.rollout with a task for the operating system, and reboots."""
+
+
+NETWORKS = Network().subnets
+"""spec.network with the networks that a new cluster gets. A spec that adopts the cluster has to name them."""
+
+
+def in_force(given: SealClusterSpec, view: ClusterView) -> SealClusterSpec:
+    """The spec as a view has it once it is accepted: with the cluster's networks where it names none."""
+    return with_subnets(given, view.state.made_from)
 
 
 def upgraded(before: SealClusterSpec, ref: str = NEWER) -> SealClusterSpec:

@@ -1065,9 +1065,6 @@ spec:
                 description: Networks of pods and Services.
                 properties:
                   podSubnet:
-                    default: 100.64.0.0/10
-                    description: 'IPv4 network of the pods. Each Node gets a /24 of it by default. Cannot be changed once
-                      the first host is being set up: nodes and pods have addresses from it. Default: 100.64.0.0/10.'
                     maxLength: 64
                     minLength: 1
                     type: string
@@ -1075,10 +1072,11 @@ spec:
                     - message: 'must be one IPv4 network without host bits, such as 10.96.0.0/16: IPv6 alone is not supported,
                         and dual stack has the fields podSubnetIPv6 and serviceSubnetIPv6'
                       rule: isCIDR(self) && cidr(self).ip().family() == 4 && cidr(self) == cidr(self).masked()
+                    description: 'IPv4 network of the pods. Each Node gets a /24 of it by default. If it is absent, a cluster
+                      keeps the network that it has, and a new one gets 10.72.0.0/13, or another /13 if the spec uses addresses
+                      of that. status.network shows it. Cannot be changed once the first host is being set up: nodes and pods
+                      have addresses from it.'
                   serviceSubnet:
-                    default: 10.96.0.0/22
-                    description: 'IPv4 network of the Services, between /12 and /28. Cannot be changed once the first host
-                      is being set up: Services have addresses from it. Default: 10.96.0.0/22.'
                     maxLength: 64
                     minLength: 1
                     type: string
@@ -1086,6 +1084,10 @@ spec:
                     - message: 'must be one IPv4 network without host bits, such as 10.96.0.0/16: IPv6 alone is not supported,
                         and dual stack has the fields podSubnetIPv6 and serviceSubnetIPv6'
                       rule: isCIDR(self) && cidr(self).ip().family() == 4 && cidr(self) == cidr(self).masked()
+                    description: 'IPv4 network of the Services, between /12 and /28. If it is absent, a cluster keeps the
+                      network that it has, and a new one gets 10.96.0.0/16, or another /16 if the spec uses addresses of that.
+                      status.network shows it. Cannot be changed once the first host is being set up: Services have addresses
+                      from it.'
                   podSubnetIPv6:
                     maxLength: 64
                     minLength: 1
@@ -2221,14 +2223,16 @@ spec:
               rule: '!has(self.images) || self.images.all(i, self.images.exists_one(j, j.name == i.name))'
             - fieldPath: .network.serviceSubnet
               message: 'overlaps network.podSubnet: choose networks that do not overlap'
-              rule: '!isCIDR(self.network.podSubnet) || !isCIDR(self.network.serviceSubnet) || !(cidr(self.network.podSubnet).containsIP(cidr(self.network.serviceSubnet).ip())
+              rule: '!has(self.network.podSubnet) || !has(self.network.serviceSubnet) || !isCIDR(self.network.podSubnet) ||
+                !isCIDR(self.network.serviceSubnet) || !(cidr(self.network.podSubnet).containsIP(cidr(self.network.serviceSubnet).ip())
                 || cidr(self.network.serviceSubnet).containsIP(cidr(self.network.podSubnet).ip()))'
             - fieldPath: .endpoint.vip
               message: 'lies inside network.podSubnet: choose an address outside that network'
-              rule: '!isCIDR(self.network.podSubnet) || !isIP(self.endpoint.vip) || !cidr(self.network.podSubnet).containsIP(self.endpoint.vip)'
+              rule: '!has(self.network.podSubnet) || !isCIDR(self.network.podSubnet) || !isIP(self.endpoint.vip) || !cidr(self.network.podSubnet).containsIP(self.endpoint.vip)'
             - fieldPath: .endpoint.vip
               message: 'lies inside network.serviceSubnet: choose an address outside that network'
-              rule: '!isCIDR(self.network.serviceSubnet) || !isIP(self.endpoint.vip) || !cidr(self.network.serviceSubnet).containsIP(self.endpoint.vip)'
+              rule: '!has(self.network.serviceSubnet) || !isCIDR(self.network.serviceSubnet) || !isIP(self.endpoint.vip) ||
+                !cidr(self.network.serviceSubnet).containsIP(self.endpoint.vip)'
           status:
             description: Observed state of the cluster. Only SealCluster writes it.
             properties:
@@ -2379,6 +2383,21 @@ spec:
                 maxLength: 256
                 type: string
                 description: URL at which an API server of the cluster was seen to answer.
+              network:
+                description: IPv4 networks in force, also if spec.network does not name them.
+                properties:
+                  podSubnet:
+                    description: IPv4 network of the pods.
+                    maxLength: 18
+                    type: string
+                  serviceSubnet:
+                    description: IPv4 network of the Services.
+                    maxLength: 18
+                    type: string
+                required:
+                - podSubnet
+                - serviceSubnet
+                type: object
               nodes:
                 description: Counts of ready and desired Nodes, for display.
                 properties:
@@ -2959,12 +2978,20 @@ spec:
         - rule: self.metadata.name.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")
           message: must consist of lower-case letters, digits and '-', and begin and end with a letter or digit
           fieldPath: .metadata.name
-        - rule: '!has(oldSelf.status.initialized) || !oldSelf.status.initialized || self.spec.network.podSubnet == oldSelf.spec.network.podSubnet'
+        - rule: '!has(oldSelf.status.initialized) || !oldSelf.status.initialized || !has(self.spec.network.podSubnet) || (has(oldSelf.spec.network.podSubnet)
+            && self.spec.network.podSubnet == oldSelf.spec.network.podSubnet) || (has(oldSelf.status.network) ? self.spec.network.podSubnet
+            == oldSelf.status.network.podSubnet : !has(oldSelf.spec.network.podSubnet))'
           message: 'cannot be changed: nodes and pods have addresses from it; restore the previous value'
           fieldPath: .spec.network.podSubnet
-        - rule: '!has(oldSelf.status.initialized) || !oldSelf.status.initialized || self.spec.network.serviceSubnet == oldSelf.spec.network.serviceSubnet'
+          messageExpression: '''cannot be changed from '' + (has(oldSelf.status.network) ? oldSelf.status.network.podSubnet
+            : oldSelf.spec.network.podSubnet) + '': nodes and pods have addresses from it; restore the previous value'''
+        - rule: '!has(oldSelf.status.initialized) || !oldSelf.status.initialized || !has(self.spec.network.serviceSubnet)
+            || (has(oldSelf.spec.network.serviceSubnet) && self.spec.network.serviceSubnet == oldSelf.spec.network.serviceSubnet)
+            || (has(oldSelf.status.network) ? self.spec.network.serviceSubnet == oldSelf.status.network.serviceSubnet : !has(oldSelf.spec.network.serviceSubnet))'
           message: 'cannot be changed: Services have addresses from it; restore the previous value'
           fieldPath: .spec.network.serviceSubnet
+          messageExpression: '''cannot be changed from '' + (has(oldSelf.status.network) ? oldSelf.status.network.serviceSubnet
+            : oldSelf.spec.network.serviceSubnet) + '': Services have addresses from it; restore the previous value'''
         - rule: '!has(oldSelf.status.initialized) || !oldSelf.status.initialized || (has(self.spec.network.podSubnetIPv6)
             ? has(oldSelf.spec.network.podSubnetIPv6) && self.spec.network.podSubnetIPv6 == oldSelf.spec.network.podSubnetIPv6
             : !has(oldSelf.spec.network.podSubnetIPv6))'

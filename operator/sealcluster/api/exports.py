@@ -101,6 +101,7 @@ from sealcluster.api.status import ConditionStatus as ConditionStatus
 from sealcluster.api.status import Failure as Failure
 from sealcluster.api.status import HostState as HostState
 from sealcluster.api.status import HostStatus as HostStatus
+from sealcluster.api.status import NetworkStatus as NetworkStatus
 from sealcluster.api.status import NodeCounts as NodeCounts
 from sealcluster.api.status import PhaseRun as PhaseRun
 from sealcluster.api.status import PhaseStart as PhaseStart

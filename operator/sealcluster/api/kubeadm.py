@@ -59,6 +59,11 @@ class KubeadmDocuments(ApiModel):
         """The API server's extraArgs, from the map of v1beta3 or the list of v1beta4."""
         return _flags(self.cluster.get("apiServer"))
 
+    @property
+    def controller_manager_flags(self) -> dict[str, str]:
+        """The controller manager's extraArgs."""
+        return _flags(self.cluster.get("controllerManager"))
+
     def setting_against(self, add_on: str) -> str:
         """Returns the path of the setting with which kubeadm leaves out ``coredns`` or ``kube-proxy``; empty if it installs that add-on."""
         phases = self.init.get("skipPhases")

@@ -12,6 +12,15 @@ from sealcluster.api.scalars import DnsName, IPv4, IPv4Subnet, IPv6Subnet, Port
 _ENDPOINT = "certificates and kubeconfig files of the cluster contain it"
 _REGISTRY = "container runtimes and image references of the cluster contain it"
 
+DEFAULT_SUBNETS = {
+    "podSubnet": ("10.72.0.0/13", "10.56.0.0/13", "172.24.0.0/13"),
+    "serviceSubnet": ("10.96.0.0/16", "10.111.0.0/16", "172.23.0.0/16"),
+}
+"""Networks for a new cluster, the preferred one first. docs/design/settings.md explains the choice."""
+
+SEALOS_SUBNETS = {"podSubnet": "100.64.0.0/10", "serviceSubnet": "10.96.0.0/22"}
+"""The defaults of sealos. They are also those of clusters that releases up to 0.5.0 have created."""
+
 
 class ProxyMode(StrEnum):
     """How kube-proxy implements Services."""
@@ -48,11 +57,13 @@ class Push(StrEnum):
 class Network(ApiModel):
     """Networks of pods and Services."""
 
-    pod_subnet: Annotated[IPv4Subnet, Immutable("nodes and pods have addresses from it")] = "100.64.0.0/10"
-    """IPv4 network of the pods. Each Node gets a /24 of it by default."""
+    pod_subnet: Annotated[IPv4Subnet | None, Immutable("nodes and pods have addresses from it")] = None
+    """IPv4 network of the pods. Each Node gets a /24 of it by default. If it is absent, a cluster keeps the network that it has, and a new
+    one gets 10.72.0.0/13, or another /13 if the spec uses addresses of that. status.network shows it."""
 
-    service_subnet: Annotated[IPv4Subnet, Immutable("Services have addresses from it")] = "10.96.0.0/22"
-    """IPv4 network of the Services, between /12 and /28."""
+    service_subnet: Annotated[IPv4Subnet | None, Immutable("Services have addresses from it")] = None
+    """IPv4 network of the Services, between /12 and /28. If it is absent, a cluster keeps the network that it has, and a new one gets
+    10.96.0.0/16, or another /16 if the spec uses addresses of that. status.network shows it."""
 
     pod_subnet_ipv6: Annotated[IPv6Subnet | None, Immutable("nodes and pods have addresses from it")] = None
     """IPv6 network of the pods, between /48 and /64, such as fd00:64::/56. Each Node gets a /64 of it by default. Together with
@@ -74,8 +85,23 @@ class Network(ApiModel):
         return self.pod_subnet_ipv6 is not None
 
     @property
+    def pods(self) -> str:
+        """IPv4 network of the pods. The engine's specs always name it (`with_subnets`); for others, this is the preferred default."""
+        return self.pod_subnet or DEFAULT_SUBNETS["podSubnet"][0]
+
+    @property
+    def services(self) -> str:
+        """IPv4 network of the Services, like `pods`."""
+        return self.service_subnet or DEFAULT_SUBNETS["serviceSubnet"][0]
+
+    @property
     def subnets(self) -> dict[str, str]:
         """All networks by the names of their fields."""
+        return {"podSubnet": self.pods, "serviceSubnet": self.services, **self.given_subnets}
+
+    @property
+    def given_subnets(self) -> dict[str, str]:
+        """The networks that the spec names, by the names of their fields. Only these can be checked without the records."""
         names = ("podSubnet", "serviceSubnet", "podSubnetIPv6", "serviceSubnetIPv6")
         values = (self.pod_subnet, self.service_subnet, self.pod_subnet_ipv6, self.service_subnet_ipv6)
         return {name: value for name, value in zip(names, values, strict=True) if value}
@@ -83,12 +109,12 @@ class Network(ApiModel):
     @property
     def pod_subnets(self) -> tuple[str, ...]:
         """Networks of the pods, IPv4 first."""
-        return tuple(filter(None, (self.pod_subnet, self.pod_subnet_ipv6)))
+        return tuple(filter(None, (self.pods, self.pod_subnet_ipv6)))
 
     @property
     def service_subnets(self) -> tuple[str, ...]:
         """Networks of the Services, IPv4 first."""
-        return tuple(filter(None, (self.service_subnet, self.service_subnet_ipv6)))
+        return tuple(filter(None, (self.services, self.service_subnet_ipv6)))
 
 
 class Endpoint(ApiModel):

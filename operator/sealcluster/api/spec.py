@@ -26,14 +26,15 @@ _CONTROL_PLANE = "('control-plane' in h.roles || 'master' in h.roles)"
 """CEL that is true for a control-plane host `h`. The API server sees roles as they were typed."""
 
 
-def _disjoint(first: str, second: str) -> bool:
-    return not ipaddress.ip_network(first).overlaps(ipaddress.ip_network(second))
+def _disjoint(first: str | None, second: str | None) -> bool:
+    return first is None or second is None or not ipaddress.ip_network(first).overlaps(ipaddress.ip_network(second))
 
 
 def _vip_rule(subnet: str, attribute: str) -> Rule:
     return Rule(
-        cel=f"!isCIDR(self.network.{subnet}) || !isIP(self.endpoint.vip) || !cidr(self.network.{subnet}).containsIP(self.endpoint.vip)",
-        holds=lambda spec: ipaddress.ip_address(spec.endpoint.vip) not in ipaddress.ip_network(getattr(spec.network, attribute)),
+        cel=f"!has(self.network.{subnet}) || !isCIDR(self.network.{subnet}) || !isIP(self.endpoint.vip)"
+        f" || !cidr(self.network.{subnet}).containsIP(self.endpoint.vip)",
+        holds=lambda spec: _disjoint(spec.endpoint.vip, getattr(spec.network, attribute)),
         message=f"lies inside network.{subnet}: choose an address outside that network",
         field="endpoint.vip",
     )
@@ -72,7 +73,8 @@ class SealClusterSpec(ApiModel):
             field="images",
         ),
         Rule(
-            cel="!isCIDR(self.network.podSubnet) || !isCIDR(self.network.serviceSubnet)"
+            cel="!has(self.network.podSubnet) || !has(self.network.serviceSubnet)"
+            " || !isCIDR(self.network.podSubnet) || !isCIDR(self.network.serviceSubnet)"
             " || !(cidr(self.network.podSubnet).containsIP(cidr(self.network.serviceSubnet).ip())"
             " || cidr(self.network.serviceSubnet).containsIP(cidr(self.network.podSubnet).ip()))",
             holds=lambda spec: _disjoint(spec.network.pod_subnet, spec.network.service_subnet),

@@ -139,6 +139,16 @@ class HostStatus(StatusModel):
     """CPU architecture as in OCI images: amd64 or arm64."""
 
 
+class NetworkStatus(StatusModel):
+    """IPv4 networks in force."""
+
+    pod_subnet: Annotated[str, StringConstraints(max_length=18)]
+    """IPv4 network of the pods."""
+
+    service_subnet: Annotated[str, StringConstraints(max_length=18)]
+    """IPv4 network of the Services."""
+
+
 class NodeCounts(StatusModel):
     """Counts of ready and desired Nodes."""
 
@@ -500,6 +510,9 @@ class SealClusterStatus(StatusModel):
 
     endpoint: Short | None = None
     """URL at which an API server of the cluster was seen to answer."""
+
+    network: NetworkStatus | None = None
+    """IPv4 networks in force, also if spec.network does not name them."""
 
     nodes: NodeCounts | None = None
     """Counts of ready and desired Nodes, for display."""

@@ -9,6 +9,7 @@ from typing import Any
 
 from sealcluster.api import InvalidSealCluster, SealCluster, parse, validate_change
 from sealcluster.api.remedies import ManagedBy
+from sealcluster.api.subnets import subnet_errors, with_subnets
 from sealcluster.cli.context import Context
 from sealcluster.cli.hosts.run_command import MAX_PARALLEL
 from sealcluster.cli.hosts.targets import target_resolver
@@ -54,7 +55,8 @@ def in_force(cluster: SealCluster, state: StateRecord | None) -> Request:
 async def from_operator(records: Management, namespace: str, body: Mapping[str, Any] | None, request: Request) -> Subject:
     """Returns the subject that the operator would have after `kubectl apply` of the request. `body` is the present object, if any."""
     state, spec = (await records.load_state())[0], request.cluster.spec
-    if problems := type_errors(spec, state) or validate_change(await created_from(records, spec), spec):
+    made = await created_from(records, spec)
+    if problems := type_errors(spec, state) or validate_change(made, spec) or subnet_errors(spec, made):
         raise InvalidSealCluster(problems)
     if request.login != LoginOptions():
         request = with_credentials(None, request)
@@ -62,7 +64,7 @@ async def from_operator(records: Management, namespace: str, body: Mapping[str, 
     annotations = {**present.get("annotations", {}), **request.cluster.metadata.annotations}
     metadata = request.cluster.metadata.model_copy(update={"namespace": namespace, "annotations": annotations})
     before = parse({**body, "spec": state.accepted or body["spec"], "status": {}}) if body and state else None
-    cluster = with_generation(before, request.cluster.model_copy(update={"metadata": metadata}))
+    cluster = with_generation(before, request.cluster.model_copy(update={"metadata": metadata, "spec": with_subnets(spec, made)}))
     is_own = namespace == OPERATOR_NAMESPACE and operator_entry(spec) is not None
     manager = ManagedBy.OWN_OPERATOR if is_own else ManagedBy.OUTSIDE_OPERATOR
     return Subject(cluster, ReadOnlyManagement(records, request.referenced), settings_for(None, request.registries), manager)

@@ -171,10 +171,10 @@ class ClusterOptions:
         ),
     ] = None
     pod_subnet: Annotated[
-        str | None, typer.Option(metavar="CIDR", help="Pod network (default: 100.64.0.0/10). For dual stack: IPv4,IPv6.")
+        str | None, typer.Option(metavar="CIDR", help="Pod network (default: 10.72.0.0/13). For dual stack: IPv4,IPv6.")
     ] = None
     service_subnet: Annotated[
-        str | None, typer.Option(metavar="CIDR", help="Service network (default: 10.96.0.0/22), in the same form.")
+        str | None, typer.Option(metavar="CIDR", help="Service network (default: 10.96.0.0/16), in the same form.")
     ] = None
     config_file: Annotated[
         list[Path] | None,

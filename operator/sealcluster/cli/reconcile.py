@@ -19,6 +19,7 @@ from sealcluster.api import (
     validate_change,
 )
 from sealcluster.api.field_errors import FieldError
+from sealcluster.api.subnets import subnet_errors, with_subnets
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
 from sealcluster.cli.errors import print_message
@@ -74,7 +75,7 @@ def apply_request(
     handover.refuse(records.directory, "changing")
     with cluster_lock.hold(records.directory, command):
         before = records.applied_if_readable() if request.based_on is None else records.last_applied()
-        check_request(context, records, before, request, wait)
+        request = check_request(context, records, before, request, wait)
         listed = request.hosts if command != "retry" else ()
         if listed:
             previewed(context, records, request, listed, quiet=True)
@@ -128,12 +129,13 @@ def _end(context: Context, command: str, records: Records, report: Report, wait:
     raise typer.Exit(operator.follow({} if report.ready else unserved, wait.timeout_seconds, Format.TEXT))
 
 
-def check_request(context: Context, records: Records, before: SealCluster | None, request: Request, wait: WaitOptions) -> None:
-    """Raises an error if the cluster cannot take the request. `before` is the SealCluster that it would replace."""
+def check_request(context: Context, records: Records, before: SealCluster | None, request: Request, wait: WaitOptions) -> Request:
+    """Returns the request with its networks, or raises an error if the cluster cannot take it. `before` is the SealCluster that it replaces."""
     if _is_outdated(context, records, before, request):
         raise TransientError(f"changing {records.name}: another command has just changed it", remedy="run the same command again")
-    validate_request(context, records, before, request.cluster)
-    check_lost_hosts(context, records, request.cluster, wait)
+    cluster = validate_request(context, records, before, request.cluster)
+    check_lost_hosts(context, records, cluster, wait)
+    return replace(request, cluster=cluster)
 
 
 def request_for_operator(context: Context, records: Records, request: Request, acknowledged: Sequence[str]) -> Request:
@@ -205,15 +207,16 @@ def _is_outdated(context: Context, records: Records, before: SealCluster | None,
     return version is not None and version != context.environment.run(records.management.load_state())[1]
 
 
-def validate_request(context: Context, records: Records, before: SealCluster | None, cluster: SealCluster) -> None:
-    """Raises TerminalError or InvalidSealCluster if the cluster with these records cannot take the SealCluster."""
+def validate_request(context: Context, records: Records, before: SealCluster | None, cluster: SealCluster) -> SealCluster:
+    """Returns the SealCluster with its networks. Raises TerminalError or InvalidSealCluster if the cluster with these records cannot take it."""
     if before is not None and not cluster.deleting:
         _refuse_deleting(before)
     refuse_wrong_types(context, cluster)
     made_from = context.environment.run(created_from(records.management, (before or cluster).spec))
-    problems = validate_change(made_from, cluster.spec) or _second_networks(context, records, before, cluster)
-    if problems:
+    problems = validate_change(made_from, cluster.spec) or subnet_errors(cluster.spec, made_from)
+    if problems := problems or _second_networks(context, records, before, cluster):
         raise InvalidSealCluster(problems)
+    return cluster.model_copy(update={"spec": with_subnets(cluster.spec, made_from)})
 
 
 def _second_networks(context: Context, records: Records, before: SealCluster | None, cluster: SealCluster) -> list[FieldError]:

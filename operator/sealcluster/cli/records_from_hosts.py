@@ -10,6 +10,7 @@ from pathlib import Path
 import typer
 
 from sealcluster.api import Host, SealCluster, SealClusterSpec, parse
+from sealcluster.api.subnets import without_default_subnets
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
@@ -116,6 +117,8 @@ def _source(context: Context, options: ClusterOptions, file: Path | None, login:
         raise refusal(why="--from-host takes one address", remedy="name one control-plane host that answers")
     manifests = read_manifests(file) if file is not None else None
     cluster = manifests.cluster if manifests else Records(context.common.root, options.name).applied_if_readable()
+    if cluster is not None and manifests is None:  # the refused command took it for a new cluster
+        cluster = cluster.model_copy(update={"spec": without_default_subnets(cluster.spec)})
     host = _named_host(cluster.spec, named[0]) if cluster else None
     if file is not None and host is None:
         raise refusal(why=f"{file} has no host with the address {named[0].address}", remedy="name one of its control-plane hosts")
@@ -160,6 +163,8 @@ async def _read(context: Context, source: _Source) -> _Found:
         if not source.described:
             remedy = "pass the cluster's manifest with -f FILE; `sealcluster gen` makes one from the arguments of your `run`"
             raise refusal(why=f"{address} keeps no copy of them, so the spec is unknown", remedy=remedy)
+        manifests = await port.read_files([lost_records.CONTROLLER_MANAGER], facts.owner.cluster_id)
+        cluster = cluster.model_copy(update={"spec": lost_records.with_subnets_in_use(cluster.spec, manifests)})
         pki = replace(pki, registry_password=await _password(port, facts, cluster))
         slots = asyncio.Semaphore(MAX_PARALLEL)
 

@@ -10,6 +10,7 @@ from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.plan import Problem
 from sealcluster.core.state import StateRecord
 from sealcluster.engine.ports import Desired
+from sealcluster.engine.records.state_store import with_recorded_subnets
 from sealcluster.rules.add_ons.single_network import refused_networks
 from sealcluster.rules.records.running_spec import accepted_spec
 from sealcluster.rules.removal.removal_approval import missing_removal_approval, refused_removals, unapproved_removal
@@ -17,6 +18,7 @@ from sealcluster.rules.removal.removal_approval import missing_removal_approval,
 
 def with_acceptable_spec(desired: Desired, state: StateRecord, out_of_reach: Container[str], now: float) -> Desired:
     """Return `desired`, with the accepted spec in place of its own while the records refuse that, or its removal waits for an approval."""
+    desired = replace(desired, spec=with_recorded_subnets(desired.spec, state))
     # Behind a refused spec stands the last valid one, which may still be waiting. An approval cannot be meant for it any more.
     annotations = {} if desired.refused else desired.annotations
     removal = None

@@ -21,7 +21,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.objects import field_at
 from sealcluster.core.paths import OPERATOR_NAMESPACE
-from sealcluster.core.records.sides import OF_THE_OPERATOR, Document, Side, Texts, document_of
+from sealcluster.core.records.sides import OF_THE_OPERATOR, Document, Side, Texts, document_of, with_subnets_of
 from sealcluster.core.state import StateRecord
 from sealcluster.kube import secret_data
 from sealcluster.kube.client import KubeClient, on_conflict
@@ -111,7 +111,7 @@ class OwnRecords:
         metadata, spec = self._body["metadata"], self._body.get("spec") or {}
         side = Side(None, state, pki, was_stopped=TAKEN_BACK_ANNOTATION in (metadata.get("annotations") or {}))
         try:
-            return replace(side, document=document_of(self._parsed(metadata, spec)))
+            return replace(side, document=document_of(with_subnets_of(self._parsed(metadata, spec), state)))
         except InvalidSealCluster:
             return replace(side, document=document_of(self._parsed(metadata, accepted)) if accepted else None, unreadable=spec)
 

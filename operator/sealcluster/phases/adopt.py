@@ -14,6 +14,7 @@ from dataclasses import replace
 
 from sealcluster.api import ROTATE_ENCRYPTION_KEY_ANNOTATION, Network, made_from
 from sealcluster.api.conditions import ConditionType, Reason
+from sealcluster.api.network import SEALOS_SUBNETS
 from sealcluster.api.validation.immutable_fields import CONVERTED
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
@@ -348,7 +349,7 @@ def _require_matching_settings(view: ClusterView, cluster: ForeignCluster) -> No
     """
     spec = view.spec
     found = cluster.settings()
-    network = Network.model_validate(found.get("network", {}))
+    network = Network.model_validate(SEALOS_SUBNETS | found.get("network", {}))
     pod_subnet = found.get("network", {}).get("podSubnet", spec.network.pod_subnet)  # kubeadm may not know it
     port = found.get("endpoint", {}).get("port", 6443)
     for path, in_cluster, in_spec in (

@@ -40,7 +40,7 @@ class Firewall(Phase):
         host = view.hosts[action.host]
         network = view.spec.network
         pod_subnet_ipv6 = network.pod_subnet_ipv6 or ""
-        op = OpenFirewall(view.node_addresses, network.pod_subnet, public_port(view, host), pod_subnet_ipv6)
+        op = OpenFirewall(view.node_addresses, network.pods, public_port(view, host), pod_subnet_ipv6)
         job = Job(FIREWALL, rules_digest(view, host), op, timeout=120 + SECONDS_PER_HOST * len(op.addresses))
         await context.executor.run(host.name, job, reason=Reason.HOST_CHANGE_FAILED)
 

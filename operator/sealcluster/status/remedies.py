@@ -18,7 +18,7 @@ def acceptable(view: ClusterView, remedy: str) -> str:
         return remedy
     spec = view.spec.model_copy(update={"hosts": tuple(host for host in view.spec.hosts if host.name not in remedy.removed)})
     if spec.hosts != view.spec.hosts:
-        errors = [f"spec.{rule.field}: {rule.message}" for rule in spec.rules if not rule.holds(spec)] or validate(spec)
+        errors = validate(spec)
         if errors:
             return f"{remedy.otherwise}; a spec without {', '.join(remedy.removed)} would be refused ({errors[0]})"
     hosts = {name: replace(host, spec=None) if name in remedy.removed else host for name, host in view.hosts.items()}

@@ -173,7 +173,7 @@ def test_a_chart_is_the_pod_network_and_gets_its_values(here):
     here.wait_for_answer("hello.default.svc.cluster.local")
 
 
-def test_a_service_works_at_the_end_of_the_larger_network(here):
+def test_a_service_works_at_the_end_of_the_default_network(here):
     here.expose_at("last", "10.96.255.254")
     here.wait_for_answer("10.96.255.254")
 

@@ -114,7 +114,7 @@ def test_debian_13_with_firewalld_and_debian_11_with_ufw_behind_a_proxy(mixed):
     assert "cni0:unmanaged" in here.run("m1", "nmcli -t -f device,state device")
     assert here.run("m1", "command -v helm") and not here.run("m2", "command -v helm || true")
     environment = here.run("m2", "tr '\\0' '\\n' </proc/$(systemctl show -p MainPID --value containerd)/environ")
-    assert "HTTPS_PROXY=http://127.0.0.1:9" in environment and ",10.96.0.0/22," in environment
+    assert "HTTPS_PROXY=http://127.0.0.1:9" in environment and ",10.96.0.0/16," in environment
 
     refused = here.apply(["m1"], ["m2", "m3"], check=False)
     assert refused.returncode != 0

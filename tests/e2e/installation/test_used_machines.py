@@ -110,14 +110,14 @@ def test_run_names_what_cannot_work_and_then_makes_a_cluster_that_outlasts_a_reb
         print(f"run was refused after {took:.0f} s", refused.stdout, refused.stderr)  # noqa: T201 -- a measurement
         assert refused.returncode == 3
         said = " ".join((refused.stdout + refused.stderr).split())
-        expected = ["cni0", "flannel.1", "KUBE-", "10-flannel.conflist", "100.101.102.103", "--pod-subnet", "maxPerCore"]
+        expected = ["cni0", "flannel.1", "KUBE-", "10-flannel.conflist", "maxPerCore"]
         assert [word for word in expected if word not in said] == []
-        assert "docker0" not in said
+        assert [word for word in ("docker0", "100.101.102.103", "--pod-subnet") if word in said] == []
         limit(took, 30)
 
         follow_remedies(desk, dict(zip(NODES, (control_plane, worker), strict=True)))
         for_containers = ["--config-file", str(ROOT / "hack/lab/kubeadm.yaml")]
-        cluster = desk.run(control_plane, "--nodes", worker.address, "--pod-subnet", "10.244.0.0/16", *for_containers)
+        cluster = desk.run(control_plane, "--nodes", worker.address, *for_containers)
         assert_pods_reach_a_service(cluster, "created")
         assert desk.is_ready()
 

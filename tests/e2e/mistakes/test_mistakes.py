@@ -59,12 +59,12 @@ def test_a_busy_port_names_its_holder_and_a_resolver_inside_the_pod_network_is_r
     machines = here.site.lab.machines
     hold = HOLD.format(port=10250, address=machines["m1"].address)
     machines["m2"].exec(f'systemd-run --unit=holder python3 -c "{hold}"')
-    machines["m3"].exec(f"cp -p {RESOLVERS} /tmp/resolv.conf && echo nameserver 100.100.2.136 >{RESOLVERS}")
+    machines["m3"].exec(f"cp -p {RESOLVERS} /tmp/resolv.conf && echo nameserver 10.75.2.136 >{RESOLVERS}")
     here.apply(document(here))
     busy = here.host_says("m2", "PreflightFailed", seconds=120)["message"]
     assert "ports are in use: 10250 by python3 (process " in busy
     assert "outgoing connection" in busy
-    assert "resolver 100.100.2.136 is inside spec.network.podSubnet" in here.host_says("m3", "PreflightFailed", seconds=120)["message"]
+    assert "resolver 10.75.2.136 is inside spec.network.podSubnet" in here.host_says("m3", "PreflightFailed", seconds=120)["message"]
     machines["m2"].exec("systemctl stop holder")
     machines["m3"].exec(f"cp -p /tmp/resolv.conf {RESOLVERS}")
     here.ready()

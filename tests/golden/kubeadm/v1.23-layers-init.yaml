@@ -62,8 +62,8 @@ etcd:
 kubernetesVersion: v1.23.4
 networking:
   dnsDomain: cluster.local
-  podSubnet: 100.64.0.0/10
-  serviceSubnet: 10.96.0.0/22
+  podSubnet: 10.72.0.0/13
+  serviceSubnet: 10.96.0.0/16
 ---
 apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration

@@ -59,8 +59,8 @@ controllerManager:
 kubernetesVersion: v1.26.4
 networking:
   dnsDomain: cluster.local
-  podSubnet: 100.64.0.0/10
-  serviceSubnet: 10.96.0.0/22
+  podSubnet: 10.72.0.0/13
+  serviceSubnet: 10.96.0.0/16
 scheduler:
   extraArgs:
     profiling: 'false'

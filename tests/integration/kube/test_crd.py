@@ -109,7 +109,8 @@ IMMUTABLE = [
 def test_fields_that_are_built_in_cannot_be_changed(seal_plane: Plane) -> None:
     send(seal_plane, "POST", COLLECTION, manifest(name="built"))
     merge = "application/merge-patch+json"
-    send(seal_plane, "PATCH", f"{COLLECTION}/built/status", {"status": {"initialized": True}}, content_type=merge)
+    built = {"initialized": True, "network": {"podSubnet": "10.72.0.0/13", "serviceSubnet": "10.96.0.0/16"}}
+    send(seal_plane, "PATCH", f"{COLLECTION}/built/status", {"status": built}, content_type=merge)
     for field, change in IMMUTABLE:
         patch = {"spec": change}
         status, answer = send(seal_plane, "PATCH", f"{COLLECTION}/built", patch, content_type="application/merge-patch+json")

@@ -17,6 +17,7 @@ from simulator.fake_management import FakeManagement
 from simulator.model import data_disks, foreign
 from simulator.model.machine import MANIFESTS
 from simulator.scenarios import PATIENCE, ready
+from simulator.specs import NETWORKS
 
 HOSTS = ("m1", "m2", "m3", "w1", "w2")
 BUILT_IN = [{"name": "kubernetes", "ref": "kubernetes:v1.35.2"}]
@@ -24,15 +25,14 @@ BUILT_IN = [{"name": "kubernetes", "ref": "kubernetes:v1.35.2"}]
 
 def adopted(*names, **more):
     made = cluster(*(names or HOSTS))
-    return SealClusterSpec.model_validate({**made.dump(), "adopt": True, "images": [], **more})
+    return SealClusterSpec.model_validate({**made.dump(), "adopt": True, "images": [], "network": NETWORKS, **more})
 
 
 async def forget(sim):
     """Leaves a running cluster of which SealCluster knows nothing."""
     await sim.until(ready, PATIENCE)
     await sim.operators[-1].kill()
-    network = sim.desired.spec.network
-    foreign.disown(sim.model, sim.state_id(), {"podSubnet": str(network.pod_subnet), "serviceSubnet": str(network.service_subnet)})
+    foreign.disown(sim.model, sim.state_id())
     sim.management = FakeManagement(sim.name)
 
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 import pytest
 
 from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION, Reason
+from sealcluster.api.subnets import with_subnets
 from sealcluster.core.etcd import backup_content
 from sealcluster.core.state import StateRecord
 from sealcluster.core.state.rollout import RanRecord
@@ -123,8 +124,8 @@ def test_a_backup_holds_what_ran_and_a_rebuild_starts_it():
     async def scenario(sim):
         await lose_it_while_an_upgrade_waits(sim)
         backup, records = newest(sim)
-        assert (backup.version, records.cluster["spec"]) == (OLD, waiting(OLD).dump())
-        assert records.state.accepted == waiting(FAR).dump()
+        assert (backup.version, records.cluster["spec"]) == (OLD, with_subnets(waiting(OLD), {}).dump())
+        assert records.state.accepted == with_subnets(waiting(FAR), {}).dump()
         sim.start()  # with the wanted spec, as Git has it
         await sim.until(lambda r: r.view.initialized and r.conditions["Reconciling"].reason == Reason.AWAITING_APPROVAL)
         assert versions(sim) == {"m1": {OLD}, "w1": {OLD}}

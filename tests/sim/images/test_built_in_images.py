@@ -117,7 +117,7 @@ def test_applications_learn_the_networks_unless_the_spec_sets_these_names():
         image = replace(view.any_images[1], env={"podSubnet": "192.168.0.0/16"})
         env = application_env(view, view.hosts["m1"], image)
         names = ("podSubnet", "serviceSubnet", "dnsDomain", "apiServerHost", "apiServerPort")
-        assert [env[name] for name in names] == ["10.244.0.0/16", "10.96.0.0/22", "own.example", "apiserver.cluster.local", "6443"]
+        assert [env[name] for name in names] == ["10.244.0.0/16", "10.96.0.0/16", "own.example", "apiserver.cluster.local", "6443"]
         assert not set(names[:2]) & set(host_env(view, view.hosts["m1"])), "the hosts' files would be rendered again"
 
     simulate(cluster("m1", network={"podSubnet": "10.244.0.0/16"}, env={"dnsDomain": "own.example"}), scenario)

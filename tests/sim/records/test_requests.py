@@ -24,6 +24,7 @@ from sealcluster.core.state import StateRecord
 from sim.etcd.common import MINUTE, annotate, command_in, has, restore, shown, snapshot, stalled, write
 from sim.simulate import cluster, job_runs, simulate
 from sim.updates.common import images
+from simulator.specs import in_force
 
 
 async def served(sim, annotation, value):
@@ -226,7 +227,9 @@ def test_an_approval_and_a_retry_that_are_put_back_begin_nothing_and_a_reverted_
 
     async def approval_of(sim, spec, annotations):
         sim.submit(spec, annotations=annotations)
-        report = await sim.until(lambda r: r.view.spec == spec and any(p.reason == "AwaitingApproval" for p in r.problems))
+        report = await sim.until(
+            lambda r: r.view.spec == in_force(spec, r.view) and any(p.reason == "AwaitingApproval" for p in r.problems)
+        )
         return command_in(report.problems[0].remedy)
 
     async def scenario(sim):

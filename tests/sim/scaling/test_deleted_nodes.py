@@ -124,7 +124,7 @@ def test_a_restarted_kubelet_gets_another_pod_network_so_its_host_joins_again_if
             sim.model.power_on(w1)
         if case == "the pod network has its own addresses":
             w1.bridge = (w1.bridge[0], "172.30.0.1")
-        sim.kube.nodes["w1"] = replace(node, uid="new", pod_subnet="100.64.250.0/24")
+        sim.kube.nodes["w1"] = replace(node, uid="new", pod_subnet="10.72.250.0/24")
         if case == "the bridge has old addresses":
             await sim.until(lambda r: r.view.hosts["w1"].leaving, 120)
         await sim.settled(1200)

@@ -115,9 +115,9 @@ def test_a_new_machine_under_an_old_name_gets_the_command_once_the_former_one_is
 def test_a_host_that_is_cut_off_by_a_vpn_inside_the_pod_network_is_named_with_that_address():
     async def scenario(sim):
         await sim.settled()
-        sim.model.network.put("100.101.102.103", sim.machine("w2"))
+        sim.model.network.put("10.75.102.103", sim.machine("w2"))
         pods(sim).closed_tunnels.add("w2")
-        assert (await alarm(sim)).startswith("w2 has the address 100.101.102.103, which overlaps spec.network.podSubnet")
+        assert (await alarm(sim)).startswith("w2 has the address 10.75.102.103, which overlaps spec.network.podSubnet")
         pods(sim).closed_tunnels.clear()
         await sim.settled()
         pods(sim).closed_tunnels.add("w1")

@@ -12,7 +12,7 @@ from sealcluster.api.status import ConditionStatus
 from sealcluster.status.builder import status_of
 from sim.simulate import cluster, simulate
 from simulator.model.machine import REBOOT_REQUIRED
-from simulator.specs import upgraded
+from simulator.specs import in_force, upgraded
 
 HOUR = 3600.0
 HOSTS = ("m1", "w1", "w2")
@@ -79,7 +79,9 @@ def test_an_upgrade_begins_after_its_approval_and_a_changed_one_needs_a_new_one(
         assert not any(node.unschedulable for node in sim.kube.nodes.values())
         more = upgraded(cluster(*HOSTS, rollout={"approval": "Manual"}, network={"proxyMode": "nftables"}))
         sim.submit(more, annotations={APPROVE_ANNOTATION: digest})
-        report = await sim.until(lambda r: r.view.spec == more and r.conditions[C.RECONCILING].reason == "AwaitingApproval")
+        report = await sim.until(
+            lambda r: r.view.spec == in_force(more, r.view) and r.conditions[C.RECONCILING].reason == "AwaitingApproval"
+        )
         assert digest not in report.conditions[C.RECONCILING].message
         (digest,) = re.findall(rf"{APPROVE_ANNOTATION}=(\w+)", report.conditions[C.RECONCILING].message)
         await sim.apply(more, annotations={APPROVE_ANNOTATION: digest})

@@ -69,9 +69,10 @@ async def _apply(admin: Administrator) -> None:
 
 async def _disown(admin: Administrator) -> None:
     """Make the cluster another tool's, and the manifest one that adopts it."""
-    sim, network = admin.sim, specs.spec().network
+    sim = admin.sim
     await admin.manager.stop()
-    foreign.disown(sim.model, sim.state_id(), {"podSubnet": str(network.pod_subnet), "serviceSubnet": str(network.service_subnet)})
+    foreign.disown(sim.model, sim.state_id())
     sim.management = FakeManagement(sim.name)
     admin.spec |= {"adopt": True, "images": [], "certificates": {**_SETTINGS["certificates"], "extraSANs": FOREIGN_NAMES}}
+    admin.spec["network"] = specs.NETWORKS | admin.spec.get("network", {})
     admin.set_kubeadm(cluster={"apiServer": {"extraArgs": [{"name": "encryption-provider-config", "value": ENCRYPTION_FILE}]}})

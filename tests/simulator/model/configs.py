@@ -43,6 +43,7 @@ class InitConfig:
     version: str
     serving_bootstrap: bool
     signing_duration: float
+    networks: dict[str, str]
 
 
 @dataclass(frozen=True)
@@ -105,7 +106,8 @@ def read_init(config: bytes, hostname: str, address: str) -> InitConfig:
     domain, port = _split(cluster.get("controlPlaneEndpoint") or "", node.address)
     kubelet = found.get("KubeletConfiguration") or {}
     version, serving = str(cluster.get("kubernetesVersion") or ""), bool(kubelet.get("serverTLSBootstrap"))
-    return InitConfig(node, domain, port, version, serving, _signing_duration(cluster))
+    networks = {name: cluster["networking"][name] for name in ("podSubnet", "serviceSubnet")}
+    return InitConfig(node, domain, port, version, serving, _signing_duration(cluster), networks)
 
 
 def _signing_duration(cluster: dict[str, Any]) -> float:

@@ -24,11 +24,11 @@ from simulator.model.shell import BINARIES
 UNIT = "/etc/systemd/system/kubelet.service.d/10-kubeadm.conf"
 
 
-def disown(model: Model, cluster_id: str, network: dict[str, str]) -> None:
+def disown(model: Model, cluster_id: str) -> None:
     """Turn a cluster of SealCluster into one of plain kubeadm: no records, no registry, and workers that use the first host."""
     kube = model.kube_of(cluster_id)
     assert kube is not None
-    stored = {"apiVersion": "kubeadm.k8s.io/v1beta4", "kind": "ClusterConfiguration", "networking": network}
+    stored = {"apiVersion": "kubeadm.k8s.io/v1beta4", "kind": "ClusterConfiguration", "networking": kube.networks}
     kube.cluster_configuration = yaml.safe_dump(stored)
     kube.serving_bootstrap = False
     model.ledger.ca_certificates.clear()

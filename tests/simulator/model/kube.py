@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from ipaddress import IPv4Network
 
+from sealcluster.api import Network
 from sealcluster.core.cluster_facts import DeprecatedApi, ServingRequest
 from sealcluster.core.objects import ObjectId
 from simulator.clock import true_time
@@ -98,6 +100,8 @@ class ModelKube:
     """kubeadm's documents, if they have changed since the cluster was created."""
     first_settings: str = ""
     """Those with which it was created."""
+    networks: dict[str, str] = field(default_factory=lambda: Network().subnets)
+    """podSubnet and serviceSubnet of these documents."""
     api_server_files: dict[str, bytes] = field(default_factory=dict)
     """The files that these documents name, by path."""
     cluster_configuration: str = "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\n"
@@ -176,7 +180,8 @@ class ModelKube:
         node = self.nodes.get(name)
         if node is None:
             self._uids += 1
-            uid, subnet = f"uid-{self.etcd.id[:8]}-{self._uids}", f"100.{64 + self._uids // 256}.{self._uids % 256}.0/24"
+            pods = IPv4Network(self.networks["podSubnet"].partition(",")[0])
+            uid, subnet = f"uid-{self.etcd.id[:8]}-{self._uids}", f"{pods[self._uids * 256 % pods.num_addresses]}/24"
             node = ModelNode(name, uid, machine, self.version, control_plane, subnet, arch, taints=taints)
             self.nodes[name] = node
         node.machine = machine

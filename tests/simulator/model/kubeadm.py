@@ -100,6 +100,8 @@ def write_manifests(run: Execution, kube: ModelKube) -> None:
 def write_manifest(machine: Machine, kube: ModelKube, name: str, version: str) -> None:
     """Write a static pod from the configuration that the cluster stores."""
     flags = api_server_files.flags(machine, kube.api_server_files) if name == "kube-apiserver.yaml" else b""
+    if name == "kube-controller-manager.yaml":
+        flags = "    - --cluster-cidr={podSubnet}\n    - --service-cluster-ip-range={serviceSubnet}\n".format_map(kube.networks).encode()
     manifest = manifest_of(kube, name, version) + flags
     if name == "etcd.yaml":  # an upgrade keeps the quota that etcd runs with
         quota = {flag: value for flag, value in etcd_tuning.of(machine).items() if flag == etcd_tuning.QUOTA}
@@ -191,6 +193,7 @@ async def init(run: Execution, op: KubeadmInit) -> None:
     _check_second_init(run, rebuilt=bool(op.snapshot))
     kube = run.model.new_kube(run.owner, machine.files.text(f"{PKI}/ca.crt"), config.domain, config.port, config.version)
     kube.signing_duration, kube.first_settings = config.signing_duration, op.config.decode()
+    kube.networks = config.networks
     if op.snapshot:
         _start_from_snapshot(run, kube, op.snapshot)
     api_server_files.store(machine, kube, op.config)

@@ -40,7 +40,7 @@ SICKNESSES = {
     "empty-kubeconfig": Sickness("kubelet", "invalid configuration: no configuration has been provided", "restart"),
     "damaged-runc": Sickness("pod", "fork/exec /usr/bin/runc: exec format error", "restart"),
     "leaked-addresses": Sickness("network", "no IP addresses available in range set", "restart"),
-    "wrong-bridge": Sickness("network", '"cni0" already has an IP address different from 100.64.1.1/24', "reboot"),
+    "wrong-bridge": Sickness("network", '"cni0" already has an IP address different from 10.72.1.1/24', "reboot"),
     "damaged-checkpoint": Sickness("kubelet", "could not restore state from checkpoint", "rebuild"),
     "damaged-database": Sickness("containerd", "invalid database", "rebuild"),
     "unknown-flag": Sickness("kubelet", "unknown flag: --typo", "person"),

@@ -8,6 +8,7 @@ from sealcluster.api import SealClusterSpec
 from simulator.model.user_pods import UserPods
 from simulator.scenarios import PATIENCE, tends_registry
 from simulator.simulation import Simulation
+from simulator.specs import in_force
 
 
 class World:
@@ -25,7 +26,7 @@ class World:
         """Apply the manifest, and wait until nothing is left to do."""
         spec = SealClusterSpec.model_validate(self.spec)
         self.sim.submit(spec)
-        await self.sim.until(lambda report: report.view.spec == spec and report.ready and not tends_registry(report), PATIENCE)
+        await self.sim.until(lambda r: r.view.spec == in_force(spec, r.view) and r.ready and not tends_registry(r), PATIENCE)
 
     def place_near(self, host: str) -> str:
         """Return this host if it takes users' pods, and else the first one that does."""

@@ -78,10 +78,10 @@ bad:
 - {name: IPv6 services, spec: {network: {serviceSubnet: "fd00::/112"}}, field: spec.network.serviceSubnet, says: must be one IPv4 network}
 - {name: IPv6 network with host bits, spec: {network: {podSubnetIPv6: "fd00::1/56"}}, field: spec.network.podSubnetIPv6, says: without host bits}
 - {name: IPv4 network for IPv6, spec: {network: {serviceSubnetIPv6: 10.9.0.0/24}}, field: spec.network.serviceSubnetIPv6, says: must be one IPv6 network}
-- {name: networks that overlap, spec: {network: {serviceSubnet: 100.100.0.0/16}}, field: spec.network.serviceSubnet, says: overlaps network.podSubnet}
-- {name: networks that overlap the other way, spec: {network: {podSubnet: 10.96.1.0/24}}, field: spec.network.serviceSubnet, says: overlaps network.podSubnet}
-- {name: VIP among the pods, spec: {endpoint: {vip: 100.64.0.9}}, field: spec.endpoint.vip, says: lies inside network.podSubnet}
-- {name: VIP among the services, spec: {endpoint: {vip: 10.96.0.9}}, field: spec.endpoint.vip, says: lies inside network.serviceSubnet}
+- {name: networks that overlap, spec: {network: {podSubnet: 10.72.0.0/13, serviceSubnet: 10.73.0.0/16}}, field: spec.network.serviceSubnet, says: overlaps network.podSubnet}
+- {name: networks that overlap the other way, spec: {network: {podSubnet: 10.96.1.0/24, serviceSubnet: 10.96.0.0/16}}, field: spec.network.serviceSubnet, says: overlaps network.podSubnet}
+- {name: VIP among the pods, spec: {network: {podSubnet: 10.72.0.0/13}, endpoint: {vip: 10.72.0.9}}, field: spec.endpoint.vip, says: lies inside network.podSubnet}
+- {name: VIP among the services, spec: {network: {serviceSubnet: 10.96.0.0/16}, endpoint: {vip: 10.96.0.9}}, field: spec.endpoint.vip, says: lies inside network.serviceSubnet}
 - {name: VIP that is none, spec: {endpoint: {vip: nowhere}}, field: spec.endpoint.vip, says: must be an IPv4 address}
 - {name: unknown proxy mode, spec: {network: {proxyMode: ebpf}}, field: spec.network.proxyMode}
 - {name: unknown load balancer, spec: {endpoint: {loadBalancer: nginx}}, field: spec.endpoint.loadBalancer}

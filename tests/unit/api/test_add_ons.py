@@ -71,7 +71,7 @@ def ranges(*texts):
     ],
 )
 def test_a_bad_entry_gets_one_error(entry, field, message):
-    (error,) = errors(entry)
+    (error,) = errors(entry, network={"serviceSubnet": "10.96.0.0/16"})
     assert error.startswith(f"spec.images[1].{field}")
     assert message in error
 

@@ -44,5 +44,5 @@ def test_all_errors_are_listed_at_once() -> None:
 
 @pytest.mark.parametrize("path", EXAMPLES, ids=lambda path: path.name)
 def test_no_example_has_its_pods_in_the_range_of_tailscale(path: Any) -> None:
-    pods = parse(yaml.safe_load(path.read_text())).spec.network.pod_subnet
+    pods = parse(yaml.safe_load(path.read_text())).spec.network.pods
     assert not ip_network(pods).overlaps(ip_network("100.64.0.0/10"))

@@ -20,6 +20,7 @@ def dual(pods: str | None = "fd00:64::/56", services: str | None = "fd00:96::/11
     return {"network": {"podSubnetIPv6": pods, "serviceSubnetIPv6": services}, **more}
 
 
+NETWORKS = {"network": {"podSubnet": "10.72.0.0/13", "serviceSubnet": "10.96.0.0/16"}}
 BAD = [
     ("IPv6 for pods alone", dual(services=None), "spec.network.serviceSubnetIPv6", "needs both"),
     ("IPv6 for Services alone", dual(pods=None), "spec.network.podSubnetIPv6", "needs both"),
@@ -35,8 +36,8 @@ BAD = [
     ("address twice, other port", {"hosts": [host("a", "10.0.0.1"), host("b", "10.0.0.1", port=23)]}, "spec.hosts[1].address", "forwarded: true"),
     ("forwarded address twice", {"hosts": [host(n, "10.0.0.1", forwarded=True) for n in "ab"]}, "spec.hosts[1].address", "host a"),
     ("node address twice", {"hosts": [host("a", "10.0.0.1"), host("b", "10.0.0.2", nodeIP="10.0.0.1")]}, "spec.hosts[1].nodeIP", "host a"),
-    ("host among the pods", {"hosts": [host("a", "100.64.0.1")]}, "spec.hosts[0].address", "inside spec.network.podSubnet"),
-    ("host among the services", {"hosts": [host("a", "10.96.0.1")]}, "spec.hosts[0].address", "inside spec.network.serviceSubnet"),
+    ("host among the pods", {**NETWORKS, "hosts": [host("a", "10.72.0.1")]}, "spec.hosts[0].address", "inside spec.network.podSubnet"),
+    ("host among the services", {**NETWORKS, "hosts": [host("a", "10.96.0.1")]}, "spec.hosts[0].address", "inside spec.network.serviceSubnet"),
     ("host is the VIP", {"hosts": [host("a", "10.103.97.2")]}, "spec.hosts[0].address", "also spec.endpoint.vip"),
     ("name of a variable", {"env": {"A-B": "x"}}, "spec.env[A-B]", "not a valid name of an environment variable"),
     ("name of a host's variable", {"hosts": [host("a", "10.0.0.1", env={"1A": "x"})]}, "spec.hosts[0].env[1A]", "not a valid name"),
@@ -67,7 +68,7 @@ BAD = [
     ("external balancer without an address", {"endpoint": {"loadBalancer": "External"}}, "spec.endpoint.vip", "address of your load balancer"),
     ("own address of a host", {"hosts": [host("a", "10.0.0.1")], "endpoint": {"address": "10.0.0.1"}}, "spec.endpoint.address", "of host a"),
     ("own address is the VIP", {"endpoint": {"address": "10.103.97.2"}}, "spec.endpoint.address", "equals spec.endpoint.vip"),
-    ("own address among the pods", {"endpoint": {"address": "100.64.0.9"}}, "spec.endpoint.address", "inside spec.network.podSubnet"),
+    ("own address among the pods", {**NETWORKS, "endpoint": {"address": "10.72.0.9"}}, "spec.endpoint.address", "inside spec.network.podSubnet"),
     ("leaf outlives its authority", {"certificates": {"validity": "11y", "caValidity": "10y"}}, "spec.certificates.validity", "outlive"),
     ("name in capitals", {"certificates": {"extraSANs": ["10.0.0.9", "Api.example"]}}, "spec.certificates.extraSANs[1]", "in lower case"),
     ("name without a part", {"certificates": {"extraSANs": ["a..b"]}}, "spec.certificates.extraSANs[0]", "in lower case"),
@@ -129,14 +130,14 @@ def test_valid_specs_are_accepted(over: dict[str, Any]) -> None:
 
 
 def test_immutable_fields_cannot_be_changed() -> None:
-    old = spec()
+    old = spec(NETWORKS)
     new = spec(
         {"network": {"podSubnet": "100.65.0.0/16"}, "endpoint": {"port": 7443}, "certificates": {"caValidity": "50y"}, "paused": True}
     )
     errors = validate_change(made_from(old), new)
     assert [error.field for error in errors] == ["spec.network.podSubnet", "spec.endpoint.port", "spec.certificates.caValidity"]
     assert {error.reason for error in errors} == {Reason.IMMUTABLE_FIELD}
-    assert "from 100.64.0.0/10 to 100.65.0.0/16" in errors[0].message
+    assert "from 10.72.0.0/13 to 100.65.0.0/16" in errors[0].message
     assert validate_change(made_from(old), spec({"deletionPolicy": "Reset", "certificates": {"extraSANs": ["a.example"]}})) == []
 
 

@@ -60,7 +60,7 @@ def test_every_kind_of_error_keeps_the_text(cli, edit):
     for command, says in (
         ("echo 'a: [' >>", "invalid YAML"),
         ("sed -i 's/^  name: default$/  name: other/'", "metadata.name: cannot be changed"),
-        ("sed -i 's,100.64.0.0/10,10.128.0.0/16,'", "spec.network.podSubnet: cannot be changed"),
+        ("sed -i 's,10.72.0.0/13,10.128.0.0/16,'", "spec.network.podSubnet: cannot be changed"),
         ("fail() { echo '# typed' >>\"$1\"; return 3; }; fail", "ended with exit code 3"),
     ):
         done = edit(command, answers="n\n")

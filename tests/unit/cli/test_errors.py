@@ -55,14 +55,14 @@ def test_immutable_fields_of_a_running_cluster_cannot_be_changed(cli, apply, man
     manifest["spec"]["network"] = {"podSubnet": "10.128.0.0/16"}
     done = apply(manifest)
     assert done.code == 2
-    assert done.err.startswith("sealcluster: spec.network.podSubnet: cannot be changed from 100.64.0.0/10 to 10.128.0.0/16")
+    assert done.err.startswith("sealcluster: spec.network.podSubnet: cannot be changed from 10.72.0.0/13 to 10.128.0.0/16")
     assert (cli.state / "default/cluster.yaml").read_text() == before
     assert dict(cli.environment.model.ledger.calls) == calls
 
 
 def test_every_field_can_be_changed_before_the_cluster_exists(cli, apply, manifest):
     machines = cli.machines("a")
-    machines["a"].hardware.routes = ("100.64.5.0/24",)
+    machines["a"].hardware.routes = ("10.72.5.0/24",)
     blocked = apply(manifest)
     assert blocked.code == 3
     assert "choose another spec.network.podSubnet" in blocked.err
@@ -191,7 +191,7 @@ def test_immutable_fields_stay_immutable_after_delete_retain(cli, apply, manifes
     manifest["spec"]["network"] = {"podSubnet": "10.128.0.0/16"}
     done = apply(manifest)
     assert done.code == 2
-    assert done.err.startswith("sealcluster: spec.network.podSubnet: cannot be changed from 100.64.0.0/10 to 10.128.0.0/16")
+    assert done.err.startswith("sealcluster: spec.network.podSubnet: cannot be changed from 10.72.0.0/13 to 10.128.0.0/16")
     manifest["spec"].pop("network")
     assert apply(manifest).code == 0
 

@@ -3,6 +3,7 @@
 import pytest
 import yaml
 
+from sealcluster.api.network import SEALOS_SUBNETS
 from sealcluster.cli.input.build_spec import build
 from sealcluster.cli.options import ClusterOptions
 from sealcluster.render.kubeadm.documents import init_documents, parse_documents
@@ -73,6 +74,9 @@ def take(request, cli):
             done = cli("gen", IMAGE, "--masters", "10.0.0.11", "--config-file", str(file))
         assert done.code == 0, done.err
         spec = yaml.safe_load(done.out)["spec"]
+        if request.param == "convert":  # a Clusterfile also means sealos' networks where it names none
+            assert spec["network"].keys() >= SEALOS_SUBNETS.keys()
+            spec["network"] = dict(spec["network"].items() - SEALOS_SUBNETS.items())
         inputs = ClusterInputs("v1.29.3", (), hardened=True, user_documents=KubeadmDocuments.of(spec.get("kubeadm", {})))
         return spec, done.err, init_documents(inputs, NodeInputs("m1", "10.0.0.11"))
 

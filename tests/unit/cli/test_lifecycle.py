@@ -130,7 +130,7 @@ def test_apply_replaces_a_stored_manifest_that_cannot_be_read(cli):
     (cli.state / "other/state.json").write_text('{"cluster_id": "c"}')
     assert cli("status").out.splitlines()[1].split()[:3] == ["default", "1", "v1.34.4"]  # the list of clusters
     changed = cli.folder / "changed.yaml"
-    changed.write_text(file.read_text().replace("podSubnet: 100.64.0.0/10", "podSubnet: 100.65.0.0/16"))
+    changed.write_text(file.read_text().replace("podSubnet: 10.72.0.0/13", "podSubnet: 100.65.0.0/16"))
     immutable = cli("apply", "-f", str(changed))
     assert (immutable.code, "spec.network.podSubnet: cannot be changed" in immutable.err) == (2, True)
     assert cli("plan", "-f", str(file), "--exit-code").code == 0

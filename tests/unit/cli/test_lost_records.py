@@ -134,6 +134,8 @@ def test_the_hosts_of_an_earlier_release_are_enough_and_are_left_alone(cli, rele
     assert (done.code, "default is ready: 2 nodes" in done.err) == (0, True), done.err
     assert steps_since(cli, started) == ({"safeguards"} if before.safeguards else set())
     assert (cli.state / "default/pki/registry-password").read_text() == password
+    for name in before.inventory:  # this matters only until the cluster exists
+        before = before.with_changed_host(name, seen_claimed=False)
     assert (record(cli).inventory, record(cli).hardened) == (before.inventory, before.hardened)
     assert record(cli).protects_hosts == before.protects_hosts
 
@@ -146,7 +148,9 @@ def test_a_manifest_from_memory_changes_nothing_until_it_is_right_and_a_silent_h
     machines["a"].files.force(RECORDS_COPY, b"{")
     started = set(cli.environment.model.ledger.starts)
     lose_records(cli)
-    wrong = follow(cli, cli("run", NEWER, CNI, "--masters", "10.0.0.11", "--password-file", str(cli.password)))
+    wrong = follow(
+        cli, cli("run", NEWER, CNI, "--masters", "10.0.0.11", "--pod-subnet", "172.21.0.0/16", "--password-file", str(cli.password))
+    )
     assert wrong.code == 3
     for text in ("it is damaged", "another spec.network", "other images on default-m1", "Nodes that it lacks (default-w1)"):
         assert text in wrong.err

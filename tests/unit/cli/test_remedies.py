@@ -109,7 +109,7 @@ def test_updates_are_approved_in_the_manifest():
 
 
 def test_every_output_of_a_local_cluster_names_the_field_and_its_flag(cli):
-    cli.machines("a")["a"].hardware.routes = ("100.64.5.0/24",)
+    cli.machines("a")["a"].hardware.routes = ("10.72.5.0/24",)
     remedy = "choose another spec.network.podSubnet (run --pod-subnet)"
     assert f"remedy: {remedy}" in cli.run().err
     for command in ("status", "plan", "preflight"):

@@ -86,6 +86,21 @@ def test_run_hands_over_and_later_commands_speak_to_the_operator(lone):
     assert lone.body["metadata"]["generation"] == generation
 
 
+def test_an_object_without_networks_keeps_those_of_the_cluster_also_when_that_is_taken_back(own):
+    cli = own.cli
+    succeeds(cli.run("--self-managed", "--pod-subnet", "100.64.0.0/10"))
+    own.patch([{"op": "remove", "path": f"/spec/network/{name}"} for name in ("podSubnet", "serviceSubnet")])
+    own.until("Ready")
+    generation, started = own.body["metadata"]["generation"], jobs(own)
+    document = yaml.safe_load(cli("gen", "--self-managed").out)
+    assert document["spec"].pop("network")["podSubnet"] == own.body["status"]["network"]["podSubnet"] == "100.64.0.0/10"
+    succeeds(cli("apply", "-f", "-", stdin=yaml.safe_dump(document)))
+    assert (own.body["metadata"]["generation"], jobs(own)) == (generation, started)
+    taken = cli("take-back")
+    assert (taken.code, "network" in taken.err) == (0, False), taken.err
+    assert "podSubnet: 100.64.0.0/10" in (cli.state / "default/cluster.yaml").read_text()
+
+
 def test_it_works_on_an_existing_cluster_and_with_a_manifest(own):
     cli, file = own.cli, own.cli.folder / "cluster.yaml"
     assert cli.run().code == 0

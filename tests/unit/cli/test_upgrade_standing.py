@@ -6,7 +6,6 @@ import shutil
 import pytest
 import yaml
 
-from sealcluster.api import SealCluster
 from sealcluster.core.images import builtin
 from simulator.model import foreign
 from simulator.model.catalog import add_on, rootfs
@@ -62,11 +61,9 @@ def test_the_file_of_another_cluster_with_the_same_name_keeps_its_minor_version(
 def test_an_adopted_cluster_is_not_up_to_date(cli, mirror):
     create(cli)
     document, cluster_id = manifest(cli), state(cli).cluster_id
-    network = SealCluster.model_validate(document).spec.network
 
     async def disown():
-        subnets = {"podSubnet": str(network.pod_subnet), "serviceSubnet": str(network.service_subnet)}
-        foreign.disown(cli.environment.model, cluster_id, subnets)
+        foreign.disown(cli.environment.model, cluster_id)
 
     cli.environment.run(disown())
     shutil.rmtree(cli.state)

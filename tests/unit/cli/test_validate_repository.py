@@ -227,7 +227,8 @@ def test_another_namespace_is_another_cluster_and_an_invalid_one_has_not_vanishe
 
 
 def test_an_immutable_field_fails_whatever_is_allowed(compare):
-    done = compare([cluster()], [cluster(network={"podSubnet": "172.20.0.0/16"})], "--allow-removals", "--allow-rollback", "-o", "json")
+    before, after = ([cluster(network={"podSubnet": subnet})] for subnet in ("10.244.0.0/16", "172.20.0.0/16"))
+    done = compare(before, after, "--allow-removals", "--allow-rollback", "-o", "json")
     [change] = json.loads(done.out)["changes"]
     assert (done.code, change["type"], change["field"], change["refused"]) == (2, "ImmutableField", "spec.network.podSubnet", True)
 

@@ -122,7 +122,7 @@ async def test_templates_are_scanned_with_the_default_values(build):
 async def test_the_values_of_a_chart_may_be_a_template(build, helm):
     template = "image: registry.example/shop:{{ .tag }}\npods: {{ .podSubnet }}\n"
     info = await build({"image.yaml": "env: {tag: v2}", "charts/web/Chart.yaml": "name: web\n", "charts/web.values.yaml.tmpl": template})
-    assert [call["values"] for call in helm.calls] == [{"image": "registry.example/shop:v2", "pods": "100.64.0.0/10"}]
+    assert [call["values"] for call in helm.calls] == [{"image": "registry.example/shop:v2", "pods": "10.72.0.0/13"}]
     assert packed(info) == ["registry.example/shop:v2"]
     assert info.other_texts["charts/web.values.yaml.tmpl"] == template
 

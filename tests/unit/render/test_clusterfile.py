@@ -126,8 +126,8 @@ def test_only_what_differs_from_the_defaults_is_left_of_the_documents():
     spec = parse_clusterfile(render_clusterfile(plain)).spec
     assert "kubeadm" not in spec
     assert spec["network"] == {
-        "podSubnet": "100.64.0.0/10",
-        "serviceSubnet": "10.96.0.0/22",
+        "podSubnet": "10.72.0.0/13",
+        "serviceSubnet": "10.96.0.0/16",
         "dnsDomain": "cluster.local",
         "proxyMode": "ipvs",
     }
@@ -160,6 +160,7 @@ def test_the_least_that_can_be_written():
         "images": [{"name": "kubernetes", "ref": "labring/kubernetes:v1.34.4"}],
         "hosts": [{"name": "master-1", "address": "10.0.0.11", "roles": ["control-plane"]}],
         "ssh": {"user": "root", "port": 22, "credentialsSecretRef": {"name": "default-ssh"}},
+        "network": {"podSubnet": "100.64.0.0/10", "serviceSubnet": "10.96.0.0/22"},  # the defaults of sealos
     }
     assert converted.secrets == (RequiredSecret("default-ssh", ("ssh-privatekey",), "$HOME/.ssh/id_rsa of the machine that ran sealos"),)
 

@@ -96,7 +96,7 @@ def test_layers_beat_each_other_in_order():
     assert flags(found["apiServer"])["audit-log-maxage"] == "30"  # the user's value overrides the image's and ours
     assert flags(found["apiServer"])["v"] == "1"  # the image's value stays if the user sets none
     assert flags(found["apiServer"])["audit-log-maxsize"] == "100"  # our default stays if neither sets a value
-    assert found["networking"]["serviceSubnet"] == "10.96.0.0/22"  # an enforced value overrides the image's
+    assert found["networking"]["serviceSubnet"] == "10.96.0.0/16"  # an enforced value overrides the image's
     without = documents(cluster(34, image_documents=IMAGE))["ClusterConfiguration"]
     assert flags(without["apiServer"])["audit-log-maxage"] == "14"
 

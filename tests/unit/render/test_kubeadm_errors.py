@@ -90,7 +90,7 @@ def test_a_document_may_not_contradict_the_spec(documents, field):
 
 
 def test_saying_the_same_is_fine():
-    same = KubeadmDocuments(cluster={"kubernetesVersion": "v1.34.4", "networking": {"podSubnet": "100.64.0.0/10"}})
+    same = KubeadmDocuments(cluster={"kubernetesVersion": "v1.34.4", "networking": {"podSubnet": "10.72.0.0/13"}})
     assert init_documents(cluster(34, user_documents=same), NODE) == init_documents(cluster(34), NODE)
 
 

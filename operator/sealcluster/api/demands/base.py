@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from ipaddress import IPv4Network
 from typing import Any, Protocol
 
 from sealcluster.api.built_in import default_values
@@ -65,6 +66,10 @@ class Demands:
 
     def value_errors(self, spec: SealClusterSpec, values: Values, path: str) -> Iterable[FieldError]:
         """Return the errors that a schema cannot find. The values fit the schema, but any may be missing or None."""
+        return ()
+
+    def networks(self, values: Values) -> Iterable[IPv4Network]:
+        """Return the IPv4 addresses that the values give to it. The values may be invalid."""
         return ()
 
     def ignored_values(self, values: Values, path: str) -> Iterable[FieldError]:

@@ -21,6 +21,16 @@ class MetalLB(Demands):
         """Yield an error for each range that is malformed or in use."""
         return _range_errors(spec, values.get("addresses") or [], f"{path}.addresses")
 
+    def networks(self, values: Values) -> Iterator[ipaddress.IPv4Network]:
+        """Yield the networks that make up its IPv4 ranges."""
+        ranges = values.get("addresses")
+        for text in ranges if isinstance(ranges, list | tuple) else ():
+            try:
+                first, last = _bounds(str(text))
+            except ValueError:  # `value_errors` reports it
+                continue
+            yield from (each for each in ipaddress.summarize_address_range(first, last) if isinstance(each, ipaddress.IPv4Network))
+
     def conflict(self, values: Values, cluster: ClusterSettings) -> Conflict | None:
         """Refuse IPVS without strict ARP."""
         if cluster.has_strict_arp() or cluster.proxy_mode() != "ipvs":
@@ -71,5 +81,5 @@ def _addresses_in_use(spec: SealClusterSpec) -> Iterator[tuple[str, tuple[_Addre
         except ValueError:  # a DNS name, or none
             continue
         yield f"{what} ({address})", (address, address)
-    for field, subnet in spec.network.subnets.items():
+    for field, subnet in spec.network.given_subnets.items():
         yield f"addresses of spec.network.{field}", _bounds(subnet)

@@ -19,7 +19,7 @@ _MANAGED_LABELS = {"kubernetes.io/hostname", "kubernetes.io/os", "kubernetes.io/
 def host_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
     """Yields all validation errors of the hosts."""
     yield from _duplicates(spec)
-    subnets = [(f"spec.network.{name}", ipaddress.ip_network(subnet)) for name, subnet in spec.network.subnets.items()]
+    subnets = [(f"spec.network.{name}", ipaddress.ip_network(subnet)) for name, subnet in spec.network.given_subnets.items()]
     vip_is_ours = spec.endpoint.load_balancer is not LoadBalancer.EXTERNAL
     for index, host in enumerate(spec.hosts):
         path = f"spec.hosts[{index}]"

@@ -21,6 +21,8 @@ _UNSET = "nothing"
 """Value of an optional field that is not set. It is not recorded."""
 OPTIONAL = ("spec.network.podSubnetIPv6", "spec.network.serviceSubnetIPv6")
 """Immutable fields that a spec may lack."""
+INHERITED = ("spec.network.podSubnet", "spec.network.serviceSubnet")
+"""Immutable fields whose absence means the recorded value."""
 _ADOPT = "spec.adopt"
 """Only adopted clusters have this path on record."""
 CONVERTED = {_ADOPT: "converted"}
@@ -67,7 +69,7 @@ def validate_change(made: Mapping[str, str], spec: SealClusterSpec) -> list[Fiel
     fields = [
         FieldError(path, f"cannot be changed from {made[path]} to {value}: {why}", Reason.IMMUTABLE_FIELD)
         for path, value, why in _marked(spec, "spec")
-        if made.get(path, value) != value
+        if made.get(path, value) != value and not (path in INHERITED and value == _UNSET)
     ]
     documents = [
         FieldError(path, f"cannot be changed once the cluster is initialised: {why}", Reason.IMMUTABLE_FIELD)

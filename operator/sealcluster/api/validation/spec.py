@@ -32,6 +32,7 @@ _NODE_PREFIX = 24
 def validate(spec: SealClusterSpec) -> list[FieldError]:
     """Returns all errors of a spec that the schema accepts."""
     checks: tuple[Callable[[SealClusterSpec], Iterable[FieldError]], ...] = (
+        _rule_errors,
         image_errors,
         add_on_errors,
         registry_errors,
@@ -53,6 +54,11 @@ def validate(spec: SealClusterSpec) -> list[FieldError]:
     return [error for check in checks for error in check(spec)]
 
 
+def _rule_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
+    """Parsing checks these rules, but a copy with other hosts or with the recorded networks is not parsed."""
+    return (FieldError(f"spec.{rule.field}", rule.message) for rule in spec.rules if not rule.holds(spec))
+
+
 def _repair_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
     if spec.host_repair is None:
         return
@@ -65,10 +71,10 @@ def _repair_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
 
 
 def _network_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
-    services = ipaddress.IPv4Network(spec.network.service_subnet)
+    services = ipaddress.IPv4Network(spec.network.services)
     if services.prefixlen not in _SERVICE_PREFIXES:
         yield FieldError("spec.network.serviceSubnet", "must be a network between /12 and /28")
-    pods = ipaddress.IPv4Network(spec.network.pod_subnet)
+    pods = ipaddress.IPv4Network(spec.network.pods)
     own_size = "node-cidr-mask-size" in str(spec.kubeadm.cluster.get("controllerManager", ""))
     if not own_size and 2 ** (_NODE_PREFIX - pods.prefixlen) < len(spec.hosts):
         yield FieldError(
@@ -114,7 +120,7 @@ def _endpoint_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
     if endpoint.address == endpoint.vip:
         yield FieldError("spec.endpoint.address", "equals spec.endpoint.vip: choose an unused address in the hosts' own network")
     for name, subnet in (("podSubnet", spec.network.pod_subnet), ("serviceSubnet", spec.network.service_subnet)):
-        if endpoint.address and ipaddress.IPv4Address(endpoint.address) in ipaddress.IPv4Network(subnet):
+        if subnet and endpoint.address and ipaddress.IPv4Address(endpoint.address) in ipaddress.IPv4Network(subnet):
             yield FieldError(
                 "spec.endpoint.address", f"lies inside spec.network.{name}: choose an unused address in the hosts' own network"
             )

@@ -103,8 +103,8 @@ def _read(context: Context, records: Records, applied: SealCluster, file: Path) 
     manifests = read_manifests(file)
     if manifests.cluster.name != applied.name:
         raise TerminalError("metadata.name: cannot be changed", reason=Reason.IMMUTABLE_FIELD, remedy=f"set it to {applied.name} again")
-    validate_request(context, records, applied, manifests.cluster)
-    return Request(manifests.cluster, manifests.referenced, based_on=generation(applied))
+    cluster = validate_request(context, records, applied, manifests.cluster)
+    return Request(cluster, manifests.referenced, based_on=generation(applied))
 
 
 def _show_plan(context: Context, records: Records, applied: SealCluster, request: Request, wait: WaitOptions) -> Request:

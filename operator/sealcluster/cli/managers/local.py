@@ -113,9 +113,9 @@ class LocalManager(Manager):
     def _subject(self, request: Request | None, login: LoginOptions, registries: RegistryOptions) -> Subject:
         if request is not None:
             before = self.records.applied_if_readable()
-            validate_request(self.context, self.records, before, request.cluster)
+            cluster = validate_request(self.context, self.records, before, request.cluster)
             # The plan shows what `apply` does once its question about the hosts is answered.
-            request = replace(request, cluster=with_removal_approved(request.cluster, before, self.state()))
+            request = replace(request, cluster=with_removal_approved(cluster, before, self.state()))
         wanted = request or Request(self.cluster(), login=login, registries=registries)
         return from_records(self.context, previewed(self.context, self.records, wanted, request.hosts if request else ()))
 

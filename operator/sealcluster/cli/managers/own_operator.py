@@ -78,7 +78,7 @@ class OwnOperator(LocalManager):
         data: Sequence[str] = (),
     ) -> None:
         # A request that is refused must leave the cluster with its operator.
-        check_request(self.context, self.records, self.cluster(), request, wait)
+        request = check_request(self.context, self.records, self.cluster(), request, wait)
         if command in ("run", "upgrade"):  # these change the present SealCluster, and ask about no host
             refuse_unasked_removal(self.name, self._in_force(), request.cluster.spec)
         if not self._is_left_to_operator(command, request.cluster):

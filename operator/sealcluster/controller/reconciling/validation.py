@@ -16,6 +16,7 @@ from sealcluster.api import (
     SealClusterSpec,
 )
 from sealcluster.api.field_errors import FieldError
+from sealcluster.api.subnets import subnet_errors
 from sealcluster.api.validation.immutable_fields import validate_change
 from sealcluster.api.validation.spec import validate
 from sealcluster.controller.reconciling.resource import Resource
@@ -86,4 +87,4 @@ class Validator:
             self._created_from = await created_from(self._resource.management, cluster.spec)
         elif self._supervisor.report is not None:
             self._created_from = immutable_values(self._supervisor.report.view.state)
-        return validate_change(self._created_from, cluster.spec)
+        return validate_change(self._created_from, cluster.spec) or subnet_errors(cluster.spec, self._created_from)

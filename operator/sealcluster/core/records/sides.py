@@ -18,6 +18,7 @@ from sealcluster.api import (
     parse,
 )
 from sealcluster.api.references import references_in
+from sealcluster.api.subnets import with_subnets
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
 
@@ -64,9 +65,19 @@ def local_form(body: Mapping[str, Any], state: StateRecord) -> SealCluster:
     metadata = {key: body["metadata"][key] for key in ("name", "labels", "generation") if key in body["metadata"]}
     metadata["annotations"] = {key: text for key, text in (body["metadata"].get("annotations") or {}).items() if key not in OF_THE_OPERATOR}
     try:
-        return parse({**body, "metadata": metadata, "status": {}})
+        return with_subnets_of(parse({**body, "metadata": metadata, "status": {}}), state)
     except InvalidSealCluster:
         return parse({**body, "metadata": metadata, "spec": state.accepted, "status": {}})
+
+
+def with_subnets_of(cluster: SealCluster, state: StateRecord | None) -> SealCluster:
+    """Return an operator's SealCluster with the recorded networks where it names none, so that it compares equal to the other copies.
+
+    Raises InvalidSealCluster if the rest of the spec does not fit them.
+    """
+    if state is None:
+        return cluster
+    return parse({**cluster.dump(), "spec": with_subnets(cluster.spec, state.made_from).dump()})
 
 
 def with_document(cluster: SealCluster, document: Document) -> SealCluster:

@@ -256,7 +256,7 @@ class NetworkMonitor:
             return None
         network = self._inputs.spec.network
         targets = dict(self._remote_targets(name))
-        service = service_address(network.service_subnet)
+        service = service_address(network.services)
         dns_name = f"kubernetes.default.svc.{network.dns_domain}"
         query = NetworkQuery(tuple(targets), service, self._dns_address, dns_name, self._objects.policy_namespaces, self._canary(now))
         targets[service] = Target.SERVICE, ""
@@ -515,7 +515,7 @@ class NetworkMonitor:
 
 def _overlaps(inputs: _Inputs, hosts: Mapping[str, _Host]) -> Iterator[tuple[str, str]]:
     """Yield `NetworkEvidence.overlaps`."""
-    pod_network = ip_network(inputs.spec.network.pod_subnet)
+    pod_network = ip_network(inputs.spec.network.pods)
     for name, host in hosts.items():
         try:
             own_range = ip_network(inputs.cluster.nodes[name].pod_subnet, strict=False)

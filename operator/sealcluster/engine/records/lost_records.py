@@ -6,7 +6,9 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
-from sealcluster.api import SealClusterSpec, made_from
+from sealcluster.api import InvalidSealCluster, SealClusterSpec, made_from
+from sealcluster.api.scalars import is_ipv4_network
+from sealcluster.api.subnets import SUBNET_FLAGS, subnet_errors, with_subnets
 from sealcluster.api.validation.immutable_fields import CONVERTED
 from sealcluster.core import paths
 from sealcluster.core.errors import TerminalError, invalid_spec
@@ -36,6 +38,8 @@ from sealcluster.rules.rollout.progress import held_back
 
 MAX_READ = 50
 """Rendered files in which the registry's password is looked for."""
+CONTROLLER_MANAGER = f"{paths.MANIFESTS}/kube-controller-manager.yaml"
+"""The static pod whose flags have both networks."""
 _PASSWORD = re.compile(r"""(?m)^\s*password\s*[:=]\s*["']?([^\s"']+)""")
 _ROOTFS = re.compile(rf"{paths.DATA_ROOT}/data/([^/]+)/rootfs/")
 
@@ -89,6 +93,23 @@ def password_files(facts: HostFacts) -> list[str]:
 def password_in(texts: Iterable[str]) -> str:
     """Returns the first password in these texts; empty if there is none."""
     return next((found[1] for found in map(_PASSWORD.search, texts) if found), "")
+
+
+def with_subnets_in_use(spec: SealClusterSpec, files: Files) -> SealClusterSpec:
+    """Returns the spec with the networks of the host's `CONTROLLER_MANAGER` where it names none.
+
+    Raises TerminalError if the host does not tell one of them, and InvalidSealCluster if the spec does not fit them.
+    """
+    made = {}
+    for name, flag in SUBNET_FLAGS.items():
+        values = re.findall(rf"--{flag}=([0-9./]+)", files.get(CONTROLLER_MANAGER, ""))
+        if values and is_ipv4_network(values[-1]):
+            made[f"spec.network.{name}"] = values[-1]
+        elif name not in spec.network.given_subnets and not spec.adopt:  # kubeadm may not know the pod network of an adopted cluster
+            raise refusal(why=f"{CONTROLLER_MANAGER} on the host has no --{flag}", remedy=f"set spec.network.{name} in the manifest")
+    if errors := subnet_errors(spec, made):
+        raise InvalidSealCluster(errors)
+    return with_subnets(spec, made)
 
 
 def rebuilt_state(name: str, spec: SealClusterSpec, hosts: Mapping[str, HostView], source: HostFacts, pki: PKI) -> StateRecord:

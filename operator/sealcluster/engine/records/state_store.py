@@ -10,9 +10,12 @@ from dataclasses import dataclass, replace
 
 from sealcluster.api import DeletionPolicy, SealClusterSpec
 from sealcluster.api.conditions import Reason
+from sealcluster.api.network import SEALOS_SUBNETS
+from sealcluster.api.subnets import with_subnets
 from sealcluster.api.validation.immutable_fields import built_into_hosts, made_from, validate_change, with_tunable_etcd
 from sealcluster.core.errors import Fenced, SealError, StateConflict, TransientError
 from sealcluster.core.ports import Management
+from sealcluster.core.safety.activities import has_existed
 from sealcluster.core.state import TAKEOVERS, StateRecord
 from sealcluster.rules.add_ons.configs import with_changed_configs
 from sealcluster.rules.add_ons.inputs import with_abandoned_add_ons
@@ -268,6 +271,15 @@ def immutable_values(record: StateRecord | None) -> Mapping[str, str]:
     return built_into_hosts(spec) if spec is not None else {}
 
 
+def with_recorded_subnets(spec: SealClusterSpec, record: StateRecord) -> SealClusterSpec:
+    """Return the spec with the networks of this record where it names none, or with the defaults if no host was touched yet."""
+    made = immutable_values(record)
+    if has_existed(record):  # an early release recorded nothing, and a rebuild begins without an initialised cluster
+        accepted = record.accepted.get("network", {})
+        made = {**{f"spec.network.{name}": accepted.get(name, subnet) for name, subnet in SEALOS_SUBNETS.items()}, **record.made_from}
+    return with_subnets(spec, made)
+
+
 def has_accepted_reset(record: StateRecord) -> bool:
     """Return True if the accepted spec has `deletionPolicy: Reset`, also if this release cannot read the rest of it."""
     return record.accepted.get("deletionPolicy") == DeletionPolicy.RESET
@@ -289,6 +301,6 @@ async def created_from(management: Management, spec: SealClusterSpec) -> Mapping
     """
     record, version = await management.load_state()
     if record is not None and record.init.initialized and not record.made_from:
-        record = replace(record, made_from=made_from(spec))
+        record = replace(record, made_from=made_from(with_recorded_subnets(spec, record)))
         await management.save_state(record, version)
     return immutable_values(record)

@@ -158,8 +158,8 @@ def _template_data(paths: Mapping[str, Path], env: Mapping[str, str]) -> dict[st
     """Return what templates see in a cluster with the default settings and values."""
     network, endpoint, registry = Network(), Endpoint(), Registry()
     cluster = {
-        "podSubnet": network.pod_subnet,
-        "serviceSubnet": network.service_subnet,
+        "podSubnet": network.pods,
+        "serviceSubnet": network.services,
         "dnsDomain": network.dns_domain,
         "apiServerHost": endpoint.domain,
         "apiServerPort": endpoint.port,

@@ -262,7 +262,7 @@ class _Splitter:
         return True
 
     def _dns_address(self) -> str:
-        subnet = str(self.sections.network.get("serviceSubnet", Network().service_subnet))
+        subnet = str(self.sections.network.get("serviceSubnet", Network().services))
         return str(ipaddress.IPv4Network(subnet).network_address + 10) if is_ipv4_network(subnet) else ""
 
     def kube_proxy(self, document: Document) -> None:

@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from sealcluster.api.network import SEALOS_SUBNETS
 from sealcluster.readers import user_yaml
 from sealcluster.render.clusterfile.configs import convert_config
 from sealcluster.render.clusterfile.differences import reduce_documents
@@ -83,6 +84,8 @@ def _converted(text: str) -> Converted:
     vip = env.get("defaultVIP", DEFAULT_VIP)
     sections = split_documents(KubeadmDocuments.of(by_kind(kubeadm, "Clusterfile")), around)
     reduce_documents(sections, around, vip)
+    for key, subnet in SEALOS_SUBNETS.items():  # what the file means, whatever a new SealCluster would get
+        sections.network.setdefault(key, subnet)
     vip = usable_vip(vip, sections.network, notes)
     if vip != DEFAULT_VIP:
         sections.endpoint["vip"] = vip

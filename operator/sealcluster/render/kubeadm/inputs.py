@@ -11,6 +11,7 @@ from typing import Any, Literal
 from sealcluster.api.api_server import AUDIT_POLICY
 from sealcluster.api.conditions import Reason
 from sealcluster.api.hosts import Taint
+from sealcluster.api.network import DEFAULT_SUBNETS
 from sealcluster.core.errors import TerminalError
 
 ProxyMode = Literal["ipvs", "nftables", "iptables"]
@@ -121,8 +122,8 @@ class ClusterInputs:
     endpoint_domain: str = "apiserver.cluster.local"
     endpoint_port: int = 6443
     vip: str | None = "10.103.97.2"
-    pod_subnet: str = "100.64.0.0/10"
-    service_subnet: str = "10.96.0.0/22"
+    pod_subnet: str = DEFAULT_SUBNETS["podSubnet"][0]
+    service_subnet: str = DEFAULT_SUBNETS["serviceSubnet"][0]
     """With dual stack, both have an IPv6 network after a comma."""
     dns_domain: str = "cluster.local"
     proxy_mode: ProxyMode = "ipvs"

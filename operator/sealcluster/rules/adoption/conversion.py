@@ -7,7 +7,8 @@ import base64
 from collections.abc import Iterator
 from dataclasses import replace
 
-from sealcluster.api import ACCEPT_ANNOTATION, Network, Reason
+from sealcluster.api import ACCEPT_ANNOTATION, Reason
+from sealcluster.api.network import SEALOS_SUBNETS
 from sealcluster.core.digest import digest
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
@@ -49,7 +50,7 @@ def obstacles(view: ClusterView, cluster: ForeignCluster) -> Iterator[Check]:
         remedy = f"set spec.images to kubernetes:{view.rootfs.version}"
         yield report_line("images", f"{view.rootfs.ref} is no built-in image", remedy)
     stored_pod_subnet = section(stored(cluster.first, "cluster"), "networking").get("podSubnet")
-    spec_has_default = view.spec.network.pod_subnet == Network().pod_subnet
+    spec_has_default = view.spec.network.pods == SEALOS_SUBNETS["podSubnet"]
     if spec_has_default and not stored_pod_subnet:
         remedy = "undo the adoption, set spec.network.podSubnet, and adopt the cluster again"
         yield report_line("networks", "the pod network is unknown", remedy)

@@ -9,7 +9,7 @@ from functools import cached_property
 from typing import Any
 
 from sealcluster.api import Network, Reason
-from sealcluster.api.network import Endpoint
+from sealcluster.api.network import SEALOS_SUBNETS, Endpoint
 from sealcluster.api.scalars import is_ipv4, is_ipv4_network
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.facts import ObservedMember
@@ -80,15 +80,15 @@ class ForeignCluster:
         """Return the target of a conversion whose spec describes the cluster as it is."""
         control_plane = list(self.control_plane.values()) or [self.first]
         found = settings(control_plane, list(self.hosts.values()), ())
-        network = Network.model_validate(found.get("network", {}))
+        network = Network.model_validate(SEALOS_SUBNETS | found.get("network", {}))
         endpoint = Endpoint.model_validate(found.get("endpoint", {}))
         inputs = ClusterInputs(
             self.version,
             (),
             str(endpoint.domain),
             int(endpoint.port),
-            pod_subnet=str(network.pod_subnet),
-            service_subnet=str(network.service_subnet),
+            pod_subnet=network.pods,
+            service_subnet=network.services,
             dns_domain=str(network.dns_domain),
             proxy_mode=found["network"]["proxyMode"],
             user_documents=KubeadmDocuments.of(found.get("kubeadm", {})),

@@ -124,7 +124,7 @@ def _other_networks(spec: SealClusterSpec) -> Iterator[Conflict]:
         (_JOIN_FLAGS, "cluster-domain"): ("network.dnsDomain", network.dns_domain),
     }
     for (path, flag), (field, wanted) in decided.items():
-        if _settings(spec, path).get(flag, wanted) != wanted:
+        if wanted and _settings(spec, path).get(flag, wanted) != wanted:
             yield Conflict(
                 f"spec.kubeadm.{path}.{flag}", f"differs from spec.{field}, which is {wanted}", "remove this flag, and set only that field"
             )
@@ -134,14 +134,14 @@ def _node_subnets(spec: SealClusterSpec) -> Iterator[Conflict]:
     """Yield the conflicts with the size of each Node's subnet."""
     if not _uses_node_subnets(spec):
         return
-    flags, pods = _settings(spec, _CONTROLLER_MANAGER), ipaddress.IPv4Network(spec.network.pod_subnet)
+    flags, pods = _settings(spec, _CONTROLLER_MANAGER), ipaddress.IPv4Network(spec.network.pods)
     flag = next((name for name in ("node-cidr-mask-size", "node-cidr-mask-size-ipv4") if name in flags), "")
     text = flags.get(flag, "24")
     if not re.fullmatch(r"[12]?[0-9]|30", text):  # the check of flags on a host reports it
         return
     prefix = int(text)
     nodes, addresses = int(2 ** (prefix - pods.prefixlen)), 2 ** (32 - prefix) - _UNUSABLE_ADDRESSES
-    if flag and nodes < len(spec.hosts):
+    if flag and spec.network.pod_subnet and nodes < len(spec.hosts):
         message = f"leaves room for {nodes} Nodes in spec.network.podSubnet, not for {len(spec.hosts)}"
         yield Conflict(f"spec.kubeadm.{_CONTROLLER_MANAGER}.{flag}", message, "raise it, or choose a larger pod network", is_fatal=True)
     most_pods = spec.kubeadm.kubelet.get("maxPods")

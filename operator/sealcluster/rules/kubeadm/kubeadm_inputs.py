@@ -137,7 +137,7 @@ def certificate_policy(view: ClusterView) -> CertificatePolicy:
         # This is not the spec's version, because the group of administrators from v1.29 on has no rights until
         # kubeadm of that version has bound it.
         version=view.running_version,
-        service_subnet=str(spec.network.service_subnet),
+        service_subnet=spec.network.services,
         dns_domain=str(spec.network.dns_domain),
         validity_seconds=int(duration(spec.certificates.validity).total_seconds()),
         ca_validity_seconds=int(duration(spec.certificates.ca_validity).total_seconds()),

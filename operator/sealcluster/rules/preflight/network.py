@@ -94,7 +94,7 @@ def _check_subnets(view: ClusterView, host: HostView, facts: HostFacts) -> Itera
         return
     routes = list(facts.routes)
     if _lacks_default_route(view, facts):  # such a host needs a route for exactly the Services
-        service_subnet = str(view.spec.network.service_subnet)
+        service_subnet = view.spec.network.services
         routes = [route for route in routes if route != service_subnet]
     named_elsewhere = networks_of_leftovers(view, host, facts)
     routes_and_addresses = [network for network in (*routes, *sorted(facts.addresses)) if network not in named_elsewhere]
@@ -174,7 +174,7 @@ def _lacks_default_route(view: ClusterView, facts: HostFacts) -> bool:
     """Return True if the host's default routes were observed, and none of them covers the Services."""
     if facts.default_routes is None:
         return False
-    return first_overlap(facts.default_routes, str(view.spec.network.service_subnet)) is None
+    return first_overlap(facts.default_routes, view.spec.network.services) is None
 
 
 def _check_service_route(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
@@ -183,7 +183,7 @@ def _check_service_route(view: ClusterView, host: HostView, facts: HostFacts) ->
     Without one, the kernel refuses a connection before kube-proxy's rules see it. In IPVS mode, the host has the
     addresses itself.
     """
-    subnet = str(view.spec.network.service_subnet)
+    subnet = view.spec.network.services
     if not _lacks_default_route(view, facts) or subnet in facts.routes:
         return
     if proxy_mode(view) == ProxyMode.IPVS or _proxies_use_ipvs(view):
@@ -309,7 +309,7 @@ def _check_ipvs_for(program: str, host: HostView, facts: HostFacts, *, field: st
 
 def _proxies_use_ipvs(view: ClusterView) -> bool:
     """Return True if kube-proxy runs in IPVS mode. Only then do hosts have the address of the Service `kubernetes`."""
-    address = service_address(str(view.spec.network.service_subnet))
+    address = service_address(view.spec.network.services)
     return any(h.facts is not None and address in h.facts.addresses for h in view.serving_control_plane)
 
 

@@ -109,17 +109,23 @@ async def move_all(admin: Administrator) -> None:
 
 async def move_gently(admin: Administrator) -> None:
     """Give all machines a second address, which becomes their node address."""
-    subnet = f"10.{admin.new_value()}.8"
+    subnet = _new_subnet(admin)
     for host in () if admin.has_foreign_hosts() else admin.hosts:
         host["nodeIP"] = f"{subnet}.{host['address'].rpartition('.')[2]}"
         admin.model.network.put(host["nodeIP"], admin.model.machine(host["name"]))
     admin.apply()
 
 
+def _new_subnet(admin: Administrator) -> str:
+    """Return the first three numbers of unused addresses outside the cluster's networks."""
+    high, low = divmod(int(admin.new_value()), 256)
+    return f"10.{200 + high}.{low}"
+
+
 def _renumber(admin: Administrator, hosts: list[Entry]) -> None:
     if admin.has_foreign_hosts():
         return
-    subnet = f"10.{admin.new_value()}.7"
+    subnet = _new_subnet(admin)
     for host in hosts:
         host["address"] = f"{subnet}.{host['address'].rpartition('.')[2]}"
     admin.model.network.renumber([(admin.model.machine(host["name"]), host["address"]) for host in hosts])

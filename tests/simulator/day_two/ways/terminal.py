@@ -25,6 +25,7 @@ import yaml
 from typer.testing import CliRunner, Result
 
 from sealcluster.api import RETRY_ANNOTATION, parse
+from sealcluster.api.subnets import with_subnets
 from sealcluster.cli import reconcile
 from sealcluster.cli.main import app
 from sealcluster.cli.state.records import Records
@@ -161,7 +162,8 @@ async def _sealcluster(admin: Administrator, words: list[str], stdin: str) -> st
         except _EngineStarts as start:
             kept = {host.name for host in start.desired.spec.hosts}
             admin.spec["hosts"] = [host for host in admin.hosts if host["name"] in kept]
-            assert start.desired.spec == parse(_manifest(admin)).spec, "the command changes more of the spec than its hosts"
+            started, wanted = (with_subnets(spec, {}) for spec in (start.desired.spec, parse(_manifest(admin)).spec))
+            assert started == wanted, "the command changes more of the spec than its hosts"
             admin.manager.deleting = start.desired.deleting
             asked = dict(start.desired.annotations)
             admin.manager.retry = asked.pop(RETRY_ANNOTATION, admin.manager.retry)

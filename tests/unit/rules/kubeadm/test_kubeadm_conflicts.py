@@ -63,7 +63,12 @@ HEALTH = {"kubelet": {"healthzBindAddress": "10.0.0.11"}}
         "an unknown network may have one": (NO_SUBNETS, {"images": [ROOT, OTHER]}, ""),
         "another pod network": (manager("cluster-cidr", "10.32.0.0/12"), {}, "cluster-cidr"),
         "the same pod network": (manager("cluster-cidr", "10.244.0.0/16"), {}, ""),
-        "other Services": (flag("apiServer", "service-cluster-ip-range", "10.32.0.0/16"), {}, "service-cluster-ip-range"),
+        "other Services": (
+            flag("apiServer", "service-cluster-ip-range", "10.32.0.0/16"),
+            {"network": {"serviceSubnet": "10.96.0.0/16"}},
+            "service-cluster-ip-range",
+        ),
+        "the spec names no Services": (flag("apiServer", "service-cluster-ip-range", "10.32.0.0/16"), {}, ""),
         "another port": (flag("apiServer", "secure-port", 8443), {}, "secure-port"),
         "another domain": (kubelet_flag("join", "cluster-domain", "old.example"), {}, "cluster-domain"),
         "one subnet for two Nodes": (manager("node-cidr-mask-size", "16"), {}, "fatal node-cidr-mask-size"),

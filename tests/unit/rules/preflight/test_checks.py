@@ -51,9 +51,9 @@ def test_a_busy_port_names_its_holder():
         ({"leftovers": ("/etc/kubernetes/admin.conf",)}, "LeftoversFound"),
         ({"listening": frozenset({10250})}, "PreflightFailed"),
         ({"addresses": frozenset({"192.168.0.1"})}, "PreflightFailed"),
-        ({"routes": ("100.64.0.0/16",)}, "PreflightFailed"),
+        ({"routes": ("10.72.0.0/16",)}, "PreflightFailed"),
         ({"routes": ("10.96.1.0/24",)}, "PreflightFailed"),
-        ({"nameservers": ("100.100.2.136",)}, "PreflightFailed"),
+        ({"nameservers": ("10.75.2.136",)}, "PreflightFailed"),
         ({"nameservers": ("10.0.0.2", "10.96.0.10")}, "PreflightFailed"),
         ({"pod_nameservers": ()}, "PreflightFailed"),
         ({"pod_nameservers": ("127.0.0.1",)}, "PreflightFailed"),
@@ -69,7 +69,7 @@ def test_an_unfit_host_blocks_only_itself(worker, reason):
 
 
 def test_nobody_is_told_to_clean_a_host_of_another_cluster():
-    running = {"leftovers": ("/etc/kubernetes/admin.conf",), "listening": frozenset({10250}), "routes": ("100.64.0.0/24",)}
+    running = {"leftovers": ("/etc/kubernetes/admin.conf",), "listening": frozenset({10250}), "routes": ("10.72.0.0/24",)}
     assert reasons(preflight(cluster(owner=Owner("other", "x"), **running))) == {"HostOfAnotherCluster"}
 
 
@@ -185,11 +185,9 @@ def test_a_resolver_on_loopback_only_warns_in_a_running_cluster():
 def test_a_resolver_inside_the_pod_network_of_a_running_cluster_only_warns():
     """The subnet cannot change any more, and the hosts that joined before may have the same resolver."""
     (found,) = [
-        check
-        for check in preflight(newcomer("worker", nameservers=("100.100.2.136",)))
-        if check.id == "podsubnet-resolver" and not check.ok
+        check for check in preflight(newcomer("worker", nameservers=("10.75.2.136",))) if check.id == "podsubnet-resolver" and not check.ok
     ]
-    assert (found.value, found.blocks) == ("100.100.2.136", False)
+    assert (found.value, found.blocks) == ("10.75.2.136", False)
 
 
 @pytest.mark.parametrize("role", ["control-plane", "worker"])

@@ -157,7 +157,7 @@ IPV6 = {"addresses": frozenset({"10.0.1.1", "fd00::1"}), "ipv6_beside": {"10.0.1
     {
         "disk space": (free(0), {}, "disk"),
         "ports": ({"listening": {10250}}, {}, "ports"),
-        "routes": ({"routes": ("100.64.1.0/24",)}, {}, "podsubnet-routes"),
+        "routes": ({"routes": ("10.72.1.0/24",)}, {}, "podsubnet-routes"),
         "data directories": ({"occupied": ("/var/lib/etcd/member",)}, {}, "data-etcd"),
         "commands of kubeadm": (lacking("losetup"), {}, "kubeadm-tools"),
         "the resolver of pods": ({"pod_nameservers": ("0.0.0.0",)}, {}, "pod-resolver?"),

@@ -71,8 +71,8 @@ def test_a_kernel_without_ipvs_needs_an_image_of_haproxy():
 
 
 def test_an_address_of_the_host_inside_the_pod_network_is_refused():
-    check = failed(addresses=frozenset({"10.0.1.1", "100.101.2.3"}))["podsubnet-routes"]
-    assert "has the address 100.101.2.3" in check.message
+    check = failed(addresses=frozenset({"10.0.1.1", "10.75.2.3"}))["podsubnet-routes"]
+    assert "has the address 10.75.2.3" in check.message
 
 
 def test_routes_of_other_tables_count_and_the_halves_of_a_default_route_do_not():

@@ -122,8 +122,8 @@ def test_a_kernel_that_cannot_run_pods_is_refused():
         ({"default_routes": ()}, {}, {"service-route"}),
         ({"default_routes": ("128.0.0.0/1",)}, {}, {"service-route"}),
         ({"default_routes": ("0.0.0.0/1",)}, {}, set()),
-        ({"default_routes": (), "routes": ("10.96.0.0/22",)}, {}, set()),
-        ({"default_routes": ("0.0.0.0/0",), "routes": ("10.96.0.0/22",)}, {}, {"servicesubnet-routes"}),
+        ({"default_routes": (), "routes": ("10.96.0.0/16",)}, {}, set()),
+        ({"default_routes": ("0.0.0.0/0",), "routes": ("10.96.0.0/16",)}, {}, {"servicesubnet-routes"}),
         ({"default_routes": (), "ipvs": True}, {"network": {"proxyMode": "ipvs"}}, set()),
     ],
 )
