@@ -140,6 +140,6 @@ step "Block a request with a NetworkPolicy"
 try_network_policy
 
 step "Let the cluster manage itself"
-sealcluster run --self-managed
+sealcluster run --self-managed --key ~/.ssh/id_ed25519 # the machine is thrown away with its key
 kubectl wait --for=condition=Ready --timeout=5m --namespace sealcluster-system sealcluster default
 sealcluster status --exit-code

@@ -22,7 +22,7 @@ _FREE_TEXT = frozenset(
 )
 _DERIVED = frozenset({"clean", "clean_env", "clusterfile"})
 """Fields of the records that repeat free text in another spelling, among ordinary values."""
-_NO_SECRETS = ("username", "known_hosts", "ssh-agent", "ssh-identity")
+_NO_SECRETS = ("username", "known_hosts", "ssh-agent", "ssh-identity", "ssh-key-origin")
 """Keys of a credentials Secret."""
 _OWN_ANNOTATIONS = "sealcluster.io/"
 _LOGIN_IN_URL = re.compile(r"(?<=://)([^/\s]+)(?=@)")

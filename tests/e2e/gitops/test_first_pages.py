@@ -121,7 +121,8 @@ def reader(here, tmp_path):
 def fresh_home(home, key):
     """Returns a home with an SSH key, kubectl, Helm, a clone of the repository, and an empty repository to push to."""
     (home / ".ssh").mkdir(parents=True, mode=0o700)
-    shutil.copy(key, home / ".ssh/id_ed25519")
+    for name in ("id_ed25519", "sealcluster"):
+        shutil.copy(key, home / ".ssh" / name)
     (home / "bin").mkdir()
     for tool in ("kubectl", "helm"):
         (home / "bin" / tool).symlink_to(binary(tool))

@@ -14,7 +14,7 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.build_spec import CREDENTIALS
 from sealcluster.cli.input.text_files import read, read_nonempty, unreadable
 from sealcluster.cli.options import LoginOptions
-from sealcluster.core.hosts.identity import AGENT, IDENTITY, Identity
+from sealcluster.core.hosts.identity import AGENT, IDENTITY, ORIGIN, Identity
 
 KNOWN_HOSTS = "known_hosts"
 """Key of the Secret for the text of --known-hosts."""
@@ -22,7 +22,7 @@ DEFAULT_KEYS = ("id_ed25519", "id_ecdsa", "id_rsa")
 """Key files in ~/.ssh that are used if the user gives no credentials."""
 LOGIN_KEYS = ("ssh-privatekey", "password", AGENT)
 """Keys of a credentials Secret, of which at least one is needed."""
-OF_ONE_KEY = ("passphrase", "ssh-certificate", IDENTITY)
+OF_ONE_KEY = ("passphrase", "ssh-certificate", IDENTITY, ORIGIN)
 """Keys of that Secret that belong to its private key alone."""
 
 

@@ -16,7 +16,7 @@ from sealcluster.cli.input.ssh_keys import ConfiguredKeys
 from sealcluster.cli.options import LoginOptions, RegistryOptions
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TerminalError
-from sealcluster.core.hosts.identity import AGENT
+from sealcluster.core.hosts.identity import AGENT, KeyOrigin, origin_of, with_origin
 from sealcluster.render.kubeadm.value_types import type_errors
 
 
@@ -53,19 +53,20 @@ def refuse_wrong_types(context: Context, cluster: SealCluster) -> None:
 def with_credentials(records: Records | None, request: Request) -> Request:
     """Returns the request with the credentials from options and from the records in a Secret, to which the SealCluster refers."""
     stored_secret = records.secret if records is not None else lambda _name: {}
-    found = dict(request.referenced)
+    found = {place: _as_named(data) if place[0] == "Secret" else data for place, data in request.referenced.items()}
     name = credentials.secret_name(request.cluster)
     stored, given = stored_secret(name), found.get(("Secret", name), {})
-    options = credentials.from_options(request.login)
+    options = _as_named(credentials.from_options(request.login))
     data, default_key = credentials.merge(options, stored, given, preferred=request.keys.common)
     if default_key:
+        data = with_origin(data, KeyOrigin.FOUND)
         print_message(f"using the SSH key {default_key}; to use another one, pass --key")
     if data.get(AGENT) and not stored.get(AGENT):
         print_message("using the keys of ssh-agent")
     for secret, identity in request.keys.own.items():
         passwords = {key: value for key, value in data.items() if key not in credentials.OF_ONE_KEY}
         own = {key: value for key, value in {**stored_secret(secret), **options}.items() if key == "passphrase"}
-        found["Secret", secret] = credentials.with_keys({**passwords, **own}, identity)
+        found["Secret", secret] = _as_found(credentials.with_keys({**passwords, **own}, identity), data, stored_secret(secret))
     if not any(data.get(key) for key in credentials.LOGIN_KEYS) and not all(
         h.ssh and h.ssh.credentials_secret_ref for h in request.cluster.spec.hosts
     ):
@@ -76,10 +77,20 @@ def with_credentials(records: Records | None, request: Request) -> Request:
         )
     if data and data != stored:
         found["Secret", name] = data
-    return replace(request, cluster=_referring_to(request, name, data), referenced=found)
+    return replace(request, cluster=referring_to(request, name, data), referenced=found)
 
 
-def _referring_to(request: Request, name: str, data: Mapping[str, str]) -> SealCluster:
+def _as_named(data: Mapping[str, str]) -> dict[str, str]:
+    return with_origin(data, origin_of(data) or KeyOrigin.NAMED)
+
+
+def _as_found(data: Mapping[str, str], *others: Mapping[str, str]) -> dict[str, str]:
+    """Returns a Secret with a key of ~/.ssh/config. If one of the others has the same key, its origin stays."""
+    same = (origin_of(other) for other in others if other.get("ssh-privatekey") == data.get("ssh-privatekey"))
+    return with_origin(data, next(same, KeyOrigin.FOUND))
+
+
+def referring_to(request: Request, name: str, data: Mapping[str, str]) -> SealCluster:
     """Returns the SealCluster with references to the Secret of this name. Those of a manifest stay, unless an option replaces what they refer to."""
     spec = request.cluster.spec
     keys, reference = spec.ssh.host_keys, spec.ssh.credentials_secret_ref

@@ -12,6 +12,7 @@ from sealcluster.cli.input.ssh_names import Target, targets
 from sealcluster.cli.options import ClusterOptions, LoginOptions
 from sealcluster.core.digest import digest
 from sealcluster.core.hosts.identity import Identity
+from sealcluster.core.objects import field_at
 
 Document = dict[str, Any]
 
@@ -40,6 +41,8 @@ def refer_to_keys(spec: Document, options: ClusterOptions, login: LoginOptions, 
     given = login.key or login.password_file or login.ask_password
     configured = sorted((target.identity for target in found), key=lambda identity: not identity.keys)
     keys = ConfiguredKeys(configured[0] if configured and new and not given else Identity())
+    is_self_managed = any(field_at(image, "values", "selfManaged", "enabled") for image in spec.get("images", ()))
+    is_for_operator = is_self_managed and login.key is not None  # the keys of ~/.ssh/config must not get into the cluster
 
     def refer(section: Document, identity: Identity) -> None:
         simple = len(identity.keys) == 1 and identity == Identity(identity.keys)
@@ -55,7 +58,7 @@ def refer_to_keys(spec: Document, options: ClusterOptions, login: LoginOptions, 
         if identity != keys.common:
             refer(host.setdefault("ssh", {}), identity)
         bastion = host.get("ssh", {}).get("bastion") or spec["ssh"].get("bastion") or {}
-        for section, jump in zip((*bastion.get("via", ()), bastion), target.jumps, strict=False):
+        for section, jump in zip((*bastion.get("via", ()), bastion), () if is_for_operator else target.jumps, strict=False):
             if (of_jump := _of_jump(jump, identity, login)) is not None:
                 refer(section, of_jump)
     return keys

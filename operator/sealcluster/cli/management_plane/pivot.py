@@ -12,6 +12,7 @@ from sealcluster.api.ssh import jump_hosts
 from sealcluster.cli.context import Context, show
 from sealcluster.cli.environment import selected_namespace
 from sealcluster.cli.errors import print_message
+from sealcluster.cli.input.personal_keys import refuse_personal_keys
 from sealcluster.cli.options import ManagementOptions
 from sealcluster.cli.output.columns import columns
 from sealcluster.cli.state import handover
@@ -24,7 +25,7 @@ from sealcluster.core.state import StateRecord
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.pivot import KEEP, Handover, Parcel, Piece
 from sealcluster.rules.records.generations import superseded
-from sealcluster.rules.self_managed.handover import refuse_pivot, warnings_of_login
+from sealcluster.rules.self_managed.handover import refuse_pivot, refuse_unnamed_keys, warnings_of_login
 from sealcluster.ssh.user_config import host_config, user_file
 
 
@@ -36,6 +37,8 @@ def hand_over(context: Context, records: Records, cluster: SealCluster, manageme
     namespace = management.namespace or selected_namespace(management)
     state, _ = context.environment.run(records.management.load_state())
     refuse_pivot(cluster, state, str(records.directory / "cluster.yaml"), is_taken_back=handover.leaves_keys(records.directory, state))
+    if handover.load(records.directory) is None:  # else the keys may be there already
+        refuse_personal_keys(cluster, records.texts())
 
     async def work() -> tuple[Destination, tuple[Piece, ...]]:
         async with context.environment.management_client(management.kubeconfig, management.context) as client:
@@ -110,6 +113,7 @@ def texts_for_operator(
     records: Records, cluster: SealCluster, given: Texts, *, may_lack: bool = False
 ) -> dict[tuple[str, str], tuple[Mapping[str, str], bool]]:
     """Returns the Secrets and ConfigMaps of the spec as an operator gets them, and for each whether it is one of the `given` ones."""
+    refuse_unnamed_keys(cluster, {**records.texts(), **given})
     texts: dict[tuple[str, str], tuple[Mapping[str, str], bool]] = {}
     needed = cluster.spec.needed_objects()
     for kind, name in cluster.spec.referenced_objects():

@@ -3,13 +3,39 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass
+from enum import StrEnum
+
+from sealcluster.core.digest import digest
 
 NO_AGENT = "none"
 AGENT = "ssh-agent"
 IDENTITY = "ssh-identity"
-OF_THIS_COMPUTER = (AGENT, IDENTITY)
-"""Keys of a Secret that name the user's agent and key files. The cluster has no say in them."""
+ORIGIN = "ssh-key-origin"
+OF_THIS_COMPUTER = (AGENT, IDENTITY, ORIGIN)
+"""Keys of a Secret that name the user's agent and key files, and tell how its key came there. The cluster has no say in them."""
+
+
+class KeyOrigin(StrEnum):
+    """How a private key came into a Secret of the state directory."""
+
+    NAMED = "named"
+    """By an option or a manifest."""
+    FOUND = "found"
+    """As a default key, or through ~/.ssh/config."""
+
+
+def with_origin(data: Mapping[str, str], origin: KeyOrigin | None) -> dict[str, str]:
+    """Returns the data of a Secret with a note of how its key came there. The note names the key, so it does not hold for a successor."""
+    rest = {name: text for name, text in data.items() if name != ORIGIN}
+    key = data.get("ssh-privatekey")
+    return {**rest, ORIGIN: f"{origin} {digest(key)}"} if key and origin else rest
+
+
+def origin_of(data: Mapping[str, str]) -> KeyOrigin | None:
+    """Returns what `with_origin` has noted; None for a key from the cluster or from a release that kept no notes."""
+    return next((origin for origin in KeyOrigin if data.get(ORIGIN) == f"{origin} {digest(data.get('ssh-privatekey', ''))}"), None)
 
 
 @dataclass(frozen=True, slots=True)

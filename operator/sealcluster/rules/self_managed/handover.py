@@ -10,7 +10,7 @@ from sealcluster.api import ROTATE_ENCRYPTION_KEY_ANNOTATION, AddOnState, SealCl
 from sealcluster.api.built_in import OPERATOR, own_version
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import TerminalError, TransientError, invalid_spec
-from sealcluster.core.hosts.identity import AGENT, IDENTITY
+from sealcluster.core.hosts.identity import AGENT, IDENTITY, KeyOrigin, origin_of
 from sealcluster.core.objects import field_at, short_list
 from sealcluster.core.paths import OPERATOR_NAMESPACE
 from sealcluster.core.plan import Action, PhasePlan, Problem
@@ -209,6 +209,34 @@ def _refuse_agent_alone(cluster: str, data: Mapping[str, str]) -> None:
         raise TerminalError(text, reason=Reason.SECRET_MISSING, remedy=_how_to_give_key(cluster))
 
 
+def refuse_unnamed_keys(cluster: SealCluster, texts: Texts, of_ssh: Collection[str] = ()) -> None:
+    """Raise TerminalError if a Secret of the spec has a private key that the user has not named.
+
+    `of_ssh`: the keys that `ssh` finds by itself. They tell a personal key in a Secret that has no note of its origin.
+    """
+    common = cluster.spec.ssh.credentials_secret_ref
+    for place in cluster.spec.referenced_objects():
+        data, name = texts.get(place, {}), place[1]
+        origin = origin_of(data)
+        if origin is KeyOrigin.FOUND or (origin is None and data.get("ssh-privatekey") in of_ssh):
+            text = (
+                f"handing over {cluster.name}: Secret {name} would bring a key of your ~/.ssh into a cluster, "
+                "where its administrators and its backups would have it, and you have not named that key"
+            )
+            remedy = _how_to_name_key(cluster.name, "" if common is not None and common.name == name else name)
+            raise TerminalError(text, reason=Reason.SECRET_MISSING, remedy=remedy)
+
+
+def _how_to_name_key(cluster: str, own_secret: str) -> str:
+    """Return the way to a key for the cluster. `own_secret`: one that only some hosts use, and that `--key` does not replace."""
+    file = f"~/.ssh/sealcluster-{cluster}"
+    remedy = (
+        f"make a key for this cluster with `ssh-keygen -t ed25519 -N '' -f {file}`, add it to each host and jump host with "
+        f"`ssh-copy-id -i {file} USER@HOST`, and pass --key {file} to run or apply, or to `sealcluster retry {cluster}` before a pivot"
+    )
+    return f"{remedy}; if the spec refers to {own_secret} already, remove that with `sealcluster edit {cluster}`" if own_secret else remedy
+
+
 def _how_to_give_key(cluster: str) -> str:
     return f"run `sealcluster retry {cluster} --key FILE` with a key that the hosts accept"
 
@@ -216,6 +244,7 @@ def _how_to_give_key(cluster: str) -> str:
 def refuse_handover(cluster: SealCluster, last: Comparison, stored: Texts) -> None:
     """Raise an error if a handover would lose something, or leave the operator without a login. `stored`: the state directory's texts."""
     name = cluster.name
+    refuse_unnamed_keys(cluster, stored)
     for place in cluster.spec.referenced_objects():
         _refuse_agent_alone(name, stored.get(place, {}))
     if last.trouble or last.has_other_records:

@@ -12,7 +12,7 @@ from typing import Any
 from sealcluster.api import SealCluster, SealClusterSpec, validate_change
 from sealcluster.api.validation.spec import validate
 from sealcluster.core.digest import digest
-from sealcluster.core.hosts.identity import OF_THIS_COMPUTER
+from sealcluster.core.hosts.identity import OF_THIS_COMPUTER, KeyOrigin, origin_of
 from sealcluster.core.ports import PKI
 from sealcluster.core.records.generation import Generation
 from sealcluster.core.records.sides import LOCAL_LOGIN, Document, Side, Texts, document_of, operator_secret, operator_spec
@@ -45,8 +45,12 @@ class Base:
 
 
 def local_side(cluster: SealCluster, state: StateRecord, pki: PKI, stored: Texts) -> Side:
-    """Return the state directory's side. It has all stored texts, because a newer spec may refer to any of them."""
-    texts = {place: {key: text for key, text in data.items() if key not in OF_THIS_COMPUTER} for place, data in stored.items()}
+    """Return the state directory's side. It has all stored texts, because a newer spec may refer to any of them.
+
+    A Secret with a key that the user has not named is left out. So the cluster never gets it, and its own Secret takes that place.
+    """
+    shared = {place: data for place, data in stored.items() if origin_of(data) is not KeyOrigin.FOUND}
+    texts = {place: {key: text for key, text in data.items() if key not in OF_THIS_COMPUTER} for place, data in shared.items()}
     login = texts.pop(_LOGIN, None)
     if login is not None and _LOGIN in cluster.spec.referenced_objects():
         texts["Secret", operator_secret(LOCAL_LOGIN, cluster.name)] = login
