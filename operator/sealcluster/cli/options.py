@@ -146,7 +146,7 @@ class ClusterOptions:
     env: Annotated[
         list[str] | None, typer.Option("-e", "--env", metavar="NAME=VALUE", help="Variable for templates and scripts. Repeatable.")
     ] = None
-    strict_host_keys: Annotated[bool, typer.Option("--strict-host-keys", help="Refuse host keys that --known-hosts does not list.")] = False
+    strict_host_keys: Annotated[bool, typer.Option("--strict-host-keys", help="Refuse host keys that no known_hosts file lists.")] = False
     install_packages: Annotated[
         bool, typer.Option("--install-packages", help="Install packages that new hosts lack. Upgrades nothing.")
     ] = False

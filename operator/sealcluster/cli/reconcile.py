@@ -25,6 +25,7 @@ from sealcluster.cli.context import Context, emit
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.targets import mention_proxy
 from sealcluster.cli.input.packages import wants_packages
+from sealcluster.cli.input.personal_keys import refuse_for_own_operator
 from sealcluster.cli.input.registries import settings_for
 from sealcluster.cli.input.request import Request, refuse_wrong_types, with_credentials
 from sealcluster.cli.options import Format, WaitOptions
@@ -143,7 +144,15 @@ def request_for_operator(context: Context, records: Records, request: Request, a
     records.store_settings(_settings(records, request))
     if acknowledged:
         request = replace(request, cluster=_with_acknowledged_data(context, records, request.cluster, acknowledged))
-    return with_credentials(records, request)
+    return _with_checked_credentials(context, records, request)
+
+
+def _with_checked_credentials(context: Context, records: Records, request: Request) -> Request:
+    """Returns the request with its credentials. Raises TerminalError if an operator inside the cluster must not get them."""
+    request = with_credentials(records, request)
+    state, _ = context.environment.run(records.management.load_state())
+    refuse_for_own_operator(records, state, request.cluster, request.referenced)
+    return request
 
 
 def converge_annotated(
@@ -273,7 +282,7 @@ def _with_acknowledged_data(context: Context, records: Records, cluster: SealClu
 
 def _store(context: Context, records: Records, before: SealCluster | None, request: Request) -> SealCluster:
     """Stores everything that this command and later ones need. Returns the SealCluster as it is stored."""
-    request = with_credentials(records, request)
+    request = _with_checked_credentials(context, records, request)
     cluster = with_generation(before, request.cluster)
     for (kind, name), data in request.referenced.items():
         context.environment.run(records.management.put(kind, name, data))

@@ -162,7 +162,9 @@ def test_the_least_that_can_be_written():
         "ssh": {"user": "root", "port": 22, "credentialsSecretRef": {"name": "default-ssh"}},
         "network": {"podSubnet": "100.64.0.0/10", "serviceSubnet": "10.96.0.0/22"},  # the defaults of sealos
     }
-    assert converted.secrets == (RequiredSecret("default-ssh", ("ssh-privatekey",), "$HOME/.ssh/id_rsa of the machine that ran sealos"),)
+    assert converted.secrets == (
+        RequiredSecret("default-ssh", ("ssh-privatekey",), "a key for these hosts, in place of sealos' ~/.ssh/id_rsa"),
+    )
 
 
 def test_an_empty_group_is_skipped_and_a_group_of_registries_adds_the_role():

@@ -39,9 +39,7 @@ def adopt(
     user: Annotated[str | None, typer.Option("-u", "--user", metavar="USER", help="SSH user (default: root).")] = None,
     port: Annotated[int | None, typer.Option(metavar="PORT", help="SSH port of all hosts (default: 22).", min=1, max=65535)] = None,
     bastion: Annotated[str | None, typer.Option(metavar="[USER@]HOST[:PORT]", help="SSH jump host, or a chain with commas.")] = None,
-    strict_host_keys: Annotated[
-        bool, typer.Option("--strict-host-keys", help="Refuse host keys that --known-hosts does not list.")
-    ] = False,
+    strict_host_keys: Annotated[bool, typer.Option("--strict-host-keys", help="Refuse host keys that no known_hosts file lists.")] = False,
 ) -> None:
     """Look at a running cluster of kubeadm or sealos, and print the SealCluster that adopts it. Changes nothing and stores nothing.
 

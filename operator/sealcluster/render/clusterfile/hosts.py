@@ -27,11 +27,13 @@ class RequiredSecret:
 
 
 def convert_ssh(ssh: Mapping[str, Any], cluster: str) -> tuple[dict[str, Any], tuple[RequiredSecret, ...]]:
-    """Return spec.ssh and the required Secrets. Like sealos, uses $HOME/.ssh/id_rsa if nothing is configured."""
+    """Return spec.ssh and the required Secrets. If nothing is configured, sealos uses the personal key, which no Secret should get."""
     settings: dict[str, Any] = {"user": str(ssh.get("user") or "root"), "port": _port(ssh.get("port") or 22, "spec.ssh.port")}
     name = f"{cluster}-ssh"
     settings["credentialsSecretRef"] = {"name": name}
-    secret = _secret(ssh, name, "spec.ssh") or RequiredSecret(name, ("ssh-privatekey",), "$HOME/.ssh/id_rsa of the machine that ran sealos")
+    secret = _secret(ssh, name, "spec.ssh") or RequiredSecret(
+        name, ("ssh-privatekey",), "a key for these hosts, in place of sealos' ~/.ssh/id_rsa"
+    )
     return settings, (secret,)
 
 
