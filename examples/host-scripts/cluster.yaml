@@ -7,6 +7,7 @@ spec:
   images:
   - {name: kubernetes, ref: "kubernetes:v1.37.3"}
   - {name: flannel, ref: "flannel:v0.28.11"}
+  - {name: kube-network-policies, ref: "kube-network-policies:v1.1.3"}
   hosts:
   - {name: cp1, address: 192.0.2.2, roles: [control-plane]}
   - {name: w1, address: 192.0.2.3, roles: [worker]}

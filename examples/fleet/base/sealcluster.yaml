@@ -11,6 +11,7 @@ spec:
   images:
   - {name: kubernetes, ref: "kubernetes:v1.37.3"}
   - {name: flannel, ref: "flannel:v0.28.11"}
+  - {name: kube-network-policies, ref: "kube-network-policies:v1.1.3"}
   network: {podSubnet: 10.244.0.0/16}   # a range that your networks do not use
   ssh:
     credentialsSecretRef: {name: hosts-ssh}

@@ -1,7 +1,7 @@
 """Open firewalld and ufw for the cluster, on hosts whose image leaves them on.
 
-The cluster's hosts and pods may connect to every port, so that every pod network works. Everybody else gets only the
-API servers. The rules name the hosts of the spec before these are claimed, and forget a host once it is removed.
+The cluster's hosts and pods may connect to every port, so that every pod network works; pods only on the cluster's
+interfaces. Everybody else gets only the API servers. The rules name the hosts of the spec before these are claimed, and forget a host once it is removed.
 """
 
 from collections.abc import Callable, Iterable
@@ -13,10 +13,10 @@ from sealcluster.core.safety.activities import Activity
 from sealcluster.core.safety.permits import OUT_OF_SERVICE, UPKEEP, WITHOUT_ETCD
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.rules.network.firewall import FIREWALL, OPEN, follows_cluster, managed, outdated, public_port, rules_digest
+from sealcluster.rules.network.firewall import FIREWALL, OPEN, follows_cluster, managed, outdated, pod_ways, public_port, rules_digest
 
-SECONDS_PER_HOST = 2
-"""The time that each host adds to the job's timeout. ufw takes one rule at a time, and rewrites all rules each time."""
+SECONDS_PER_RULE = 2
+"""The time that each rule adds to the job's timeout. ufw takes one rule at a time, and rewrites all rules each time."""
 
 
 class Firewall(Phase):
@@ -40,8 +40,9 @@ class Firewall(Phase):
         host = view.hosts[action.host]
         network = view.spec.network
         pod_subnet_ipv6 = network.pod_subnet_ipv6 or ""
-        op = OpenFirewall(view.node_addresses, network.pods, public_port(view, host), pod_subnet_ipv6)
-        job = Job(FIREWALL, rules_digest(view, host), op, timeout=120 + SECONDS_PER_HOST * len(op.addresses))
+        op = OpenFirewall(view.node_addresses, network.pods, public_port(view, host), pod_subnet_ipv6, *pod_ways(view, host))
+        rules = len(op.addresses) + 3 * len(op.devices) * len(network.pod_subnets)
+        job = Job(FIREWALL, rules_digest(view, host), op, timeout=120 + SECONDS_PER_RULE * rules)
         await context.executor.run(host.name, job, reason=Reason.HOST_CHANGE_FAILED)
 
     def stale_hosts(self, view: Callable[[], ClusterView], action: Action) -> Iterable[str]:

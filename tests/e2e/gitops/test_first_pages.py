@@ -101,7 +101,7 @@ def here(site):
 def reader(here, tmp_path):
     home = fresh_home(tmp_path / "home", here.key)
     registry = here.registry.address
-    for_pods = mirror.serve(here.lab.name, here.lab.bridge_address, [f"kubernetes:{KUBERNETES}", mirror.FLANNEL])
+    for_pods = mirror.serve(here.lab.name, here.lab.bridge_address, [f"kubernetes:{KUBERNETES}", mirror.FLANNEL, *STANDARD])
     on_pages = ("10.0.0.11", "10.0.0.21", "192.0.2.11", "192.0.2.21", "192.0.2.31", "192.0.2.32")
     changes = [
         *zip(on_pages, (machine.address for machine in here.lab.machines.values()), strict=True),

@@ -2,10 +2,14 @@
 
 from collections.abc import Iterable
 from dataclasses import replace
+from typing import NamedTuple
 
+from sealcluster.api import ClusterImage, SealClusterSpec
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
+from sealcluster.core.images.builtin import CILIUM, FLANNEL
 from sealcluster.core.journal_steps import CLAIM_JOB
+from sealcluster.core.network.network_plugins import built_in_plugin, network_entries, plugin_of
 from sealcluster.core.plan import Action, ActionType, Stops, action_key
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
@@ -20,6 +24,47 @@ LABEL = "sealcluster.io/firewall"
 """The label of a root file system image whose scripts leave the host's firewall on."""
 VARIABLE = "manageFirewall"
 """The variable that people set to `false` to keep us out of a host's firewall."""
+
+DEVICES = {
+    FLANNEL: ("cni0", "flannel+"),
+    CILIUM: ("cilium_+", "lxc+"),
+    "calico": ("cali+", "tunl0", "vxlan.calico", "vxlan-v6.calico", "wireguard.cali", "wg-v6.cali", "bpfin.cali", "bpfout.cali"),
+}
+"""The interfaces of the plugins that the manual names. A final ``+`` stands for any ending. Most plugins with a bridge call it cni0."""
+_FLANNEL_TUNNELS = ("vxlan", "wireguard")
+
+
+class PodWays(NamedTuple):
+    """Where packets of pods reach a host. The fields are those of `OpenFirewall`."""
+
+    devices: tuple[str, ...]
+    link_addresses: tuple[str, ...]
+
+
+def pod_ways(view: ClusterView, host: HostView) -> PodWays:
+    """Return the interfaces on which the host admits the pod network.
+
+    The rules come before the plugin, and nobody may be there to change them later. So a plugin that the spec does not tell gets the
+    devices of all known ones, and the host's own interface is left out only for a plugin that is certain to use a tunnel.
+    """
+    entries = network_entries(view.spec)
+    is_known = bool(entries) and all(plugin_of(entry.ref) in DEVICES for entry in entries)
+    plugins = {plugin_of(entry.ref) for entry in view.spec.images}  # also one that only adds policies has devices
+    devices = tuple(device for plugin, names in DEVICES.items() if plugin in plugins or not is_known for device in names)
+    if entries and all(_always_tunnels(view.spec, entry) for entry in entries):
+        return PodWays(devices, ())
+    return PodWays(devices, tuple(sorted({*view.ips(host), *view.wanted_ips(host)} - {""})))
+
+
+def _always_tunnels(spec: SealClusterSpec, entry: ClusterImage) -> bool:
+    """Return True for a built-in plugin without a setting that could make it send pods' packets as they are."""
+    plugin = built_in_plugin(entry.ref)
+    is_edited = entry.args is not None or any(config.path.startswith(("manifests/", "charts/")) for config in spec.configs)
+    if not plugin or is_edited:
+        return False
+    if plugin == CILIUM:
+        return not entry.values_from and not (entry.values or {}).get("chartValues")
+    return all(env.get("flannelBackend", "vxlan") in _FLANNEL_TUNNELS for env in (spec.env, entry.env))
 
 
 def managed(view: ClusterView, host: HostView) -> bool:
@@ -49,7 +94,8 @@ def rules_digest(view: ClusterView, host: HostView) -> str:
     """Return the digest of the rules that the host needs."""
     assert host.facts is not None
     pods = ",".join(view.spec.network.pod_subnets)
-    return digest(view.node_addresses_digest, pods, public_port(view, host), *host.facts.firewalls)
+    ways = (",".join(names) for names in pod_ways(view, host))
+    return digest(view.node_addresses_digest, pods, public_port(view, host), *ways, *host.facts.firewalls)
 
 
 def outdated(view: ClusterView, host: HostView) -> bool:

@@ -3,11 +3,13 @@
 from sealcluster.core.facts import Owner
 from sealcluster.core.plan import Action
 from sealcluster.rules.network.firewall import (
+    DEVICES,
     LABEL,
     OPEN,
     after_opening,
     follows_cluster,
     may_be_opened,
+    pod_ways,
     public_port,
     rules_digest,
     wait_before_claims,
@@ -62,6 +64,55 @@ def test_whether_a_firewall_is_to_be_opened(host, situation, is_due, may_be_due)
     view = view_of(BASE, {"m2": host}, situation)
     [action] = after_opening(view, [views.action("bootstrap", host="m2")])
     assert (action.waiting_for, may_be_opened(view, view.hosts["m2"])) == ("its firewall to open" if is_due else None, may_be_due)
+
+
+BUILT_IN_FLANNEL, BUILT_IN_CILIUM = {"ref": "flannel:v0.28.11"}, {"ref": "cilium:v1.20.5"}
+CALICO = {"ref": "chart:https://docs.tigera.io/calico/charts/tigera-operator:v3.31.3"}
+HOST_GW = {"env": {"flannelBackend": "host-gw"}}
+FROM_A_SECRET = {"valuesFrom": [{"secretKeyRef": {"name": "cilium", "key": "values"}}]}
+ALL_PLUGINS = "flannel cilium calico"
+
+
+def view_with(entries, settings):
+    images = [{"name": f"image-{place}", **entry} for place, entry in enumerate([{"ref": "kubernetes:v1.34.3"}, *entries])]
+    spec = views.spec(1, 0, images=images, **settings)
+    return views.view(spec, {"m1": views.host(spec.hosts[0], firewalls=("ufw",))})
+
+
+@table(
+    "entries, settings, plugins, has_link",
+    {
+        "Flannel": ([BUILT_IN_FLANNEL], {}, "flannel", False),
+        "Flannel with WireGuard": ([BUILT_IN_FLANNEL | {"env": {"flannelBackend": "wireguard"}}], {}, "flannel", False),
+        "Flannel with plain routes": ([BUILT_IN_FLANNEL | HOST_GW], {}, "flannel", True),
+        "the same for all images": ([BUILT_IN_FLANNEL], HOST_GW, "flannel", True),
+        "Flannel with another command": ([BUILT_IN_FLANNEL | {"args": ["true"]}], {}, "flannel", True),
+        "a config edits manifests": ([BUILT_IN_FLANNEL], {"configs": [{"path": "manifests/flannel.yaml", "data": "a"}]}, "flannel", True),
+        "a config edits another file": ([BUILT_IN_FLANNEL], {"configs": [{"path": "etc/config.toml", "data": "a"}]}, "flannel", False),
+        "somebody's image of Flannel": ([{"ref": "registry.example/flannel:v1"}], {}, "flannel", True),
+        "Calico adds policies to Flannel": ([BUILT_IN_FLANNEL, CALICO | {"podNetwork": False}], {}, "flannel calico", False),
+        "Cilium": ([BUILT_IN_CILIUM | {"values": {"replaceKubeProxy": True}}], {}, "cilium", False),
+        "Cilium with values for its chart": (
+            [BUILT_IN_CILIUM | {"values": {"chartValues": {"routingMode": "native"}}}],
+            {},
+            "cilium",
+            True,
+        ),
+        "Cilium with values in a Secret": ([BUILT_IN_CILIUM | FROM_A_SECRET], {}, "cilium", True),
+        "Calico": ([CALICO], {}, "calico", True),
+        "an unknown plugin": ([{"ref": "registry.example/lab-cni:v1", "podNetwork": True}], {}, ALL_PLUGINS, True),
+        "the user installs one": ([], {}, ALL_PLUGINS, True),
+    },
+)
+def test_on_which_interfaces_pods_are_admitted(entries, settings, plugins, has_link):
+    view = view_with(entries, settings)
+    host = view.hosts["m1"]
+    assert pod_ways(view, host) == (tuple(name for each in plugins.split() for name in DEVICES[each]), (host.node_ip,) * has_link)
+
+
+def test_other_interfaces_need_new_rules():
+    settings = [BUILT_IN_FLANNEL, BUILT_IN_FLANNEL | HOST_GW, BUILT_IN_CILIUM]
+    assert len({rules_digest(view, view.hosts["m1"]) for view in (view_with([entry], {}) for entry in settings)}) == len(settings)
 
 
 @table("name, port", {"a control-plane host": ("m1", 6443), "a worker": ("w1", 0)})

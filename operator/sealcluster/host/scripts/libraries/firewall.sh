@@ -1,5 +1,5 @@
 # Changes our rules in firewalld and ufw. The rules of other people stay as they are.
-# Uses: firewall_state
+# Uses: firewall_state firewall_interfaces firewall_guard
 
 # ufw_rules <file>: makes the lines of the file, such as `allow from 10.0.0.1`, our rules. It adds before it deletes.
 ufw_rules() {
@@ -7,15 +7,16 @@ ufw_rules() {
 	sed -n "s/^ufw \(.*\) comment 'sealcluster'\$/\1/p" in/ufw.added >in/ufw.ours &&
 		sed -n -E "s/ comment '.*//; s/ (deny|reject|limit) / allow /; s/^ufw //p" in/ufw.added >in/ufw.all || return 1
 	# ufw would overwrite somebody else's rule for the same traffic. That one stays, also if it denies.
-	grep -v -x -F -f in/ufw.all "$1" | while read -r rule; do
+	while read -r rule; do
+		! printf '%s\n' "$rule" | sed 's/ deny / allow /' | grep -q -x -F -f in/ufw.all || continue
 		# Rules for the cluster's own traffic come first, so that no rule that denies a port splits the cluster.
 		case $rule in
-		route\ *) rule="route prepend ${rule#route }" ;;
-		*\ from\ *) rule="prepend $rule" ;;
+		route\ allow\ in\ *) rule="route prepend ${rule#route }" ;;
+		allow*\ from\ *) rule="prepend $rule" ;;
 		esac
 		# shellcheck disable=SC2086 # the rule is words
 		ufw $rule comment sealcluster </dev/null || exit 1
-	done || return 1
+	done <"$1" || return 1
 	grep -v -x -F -f "$1" in/ufw.ours | while read -r rule; do
 		case $rule in
 		route\ *) rule="route delete ${rule#route }" ;;
@@ -38,5 +39,5 @@ remove_firewall_rules() {
 		done
 		! firewalld_on || firewall-cmd -q --reload || return 1
 	fi
-	[ -z "$(stored_rules)" ]
+	remove_guard && [ -z "$(stored_rules)" ]
 }

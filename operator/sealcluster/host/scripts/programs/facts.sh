@@ -1,5 +1,5 @@
 # Gathers facts about the host; changes only the records of its tests. FILES are relative to /, and each WANT_ is 1 or empty.
-# Uses: base etcd shutdown firewall_state network_probe
+# Uses: base etcd shutdown firewall_state firewall_interfaces network_probe
 # Inputs: R N UNITS FILES DIRECTORIES PROBE NETWORK PORTS TOOLS MODULES WRITABLE WANT_ADDRESS WANT_ETCD WANT_CERTS WANT_PREFLIGHT WANT_REBOOT
 # Uses: health data_markers mounts node_files
 # Inputs: STATIC_PODS PROXIES REGISTRIES REGISTRY VOLUMES WANT_POD POD_WAIT
@@ -38,7 +38,7 @@ read -r _ kib _ <"$R/proc/meminfo" && printf '%s\n' "$kib"
 [ -e "$R/sys/fs/cgroup/cgroup.controllers" ] && section cgroup2
 if firewalld_on; then section firewalld; fi
 if ufw_on; then section ufw; fi
-if [ -e "$S/firewall" ] && stored_rules | cmp -s - "$S/firewall"; then section firewall-intact; fi
+if firewall_intact 2>/dev/null; then section firewall-intact; fi
 section disks
 df -P -k "${R:-/}" "$R/var/lib" 2>/dev/null
 section addresses
