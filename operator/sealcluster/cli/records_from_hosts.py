@@ -9,7 +9,7 @@ from pathlib import Path
 
 import typer
 
-from sealcluster.api import Host, SealCluster, SealClusterSpec, parse
+from sealcluster.api import RESTORE_ANNOTATION, Host, SealCluster, SealClusterSpec, parse
 from sealcluster.api.subnets import without_default_subnets
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context
@@ -37,6 +37,7 @@ from sealcluster.core.paths import RECORDS_COPY
 from sealcluster.core.plan import PhasePlan
 from sealcluster.core.ports import PKI, FactsQuery, HostPort
 from sealcluster.core.records.records_copy import RecordsCopy
+from sealcluster.core.requests import with_served
 from sealcluster.core.safety.activities import Activity, cluster_activities, has_existed
 from sealcluster.core.state import StateRecord
 from sealcluster.core.state.images import ImageRecord
@@ -173,9 +174,10 @@ async def _read(context: Context, source: _Source) -> _Found:
                 return await _observed(ports.hosts.host(await resolve(host)), host)
 
         hosts = {host.name: host for host in await asyncio.gather(*map(look_at, cluster.spec.hosts))}
-    return _Found(
-        cluster, _with_hash(lost_records.rebuilt_state(cluster.name, cluster.spec, hosts, facts, pki), ports, pki), pki, copied=False
-    )
+    state = lost_records.rebuilt_state(cluster.name, cluster.spec, hosts, facts, pki)
+    # The hosts know only their latest restore, and an earlier one that ran again would lose all writes since its snapshot.
+    state = with_served(state, RESTORE_ANNOTATION, cluster.metadata.annotations.get(RESTORE_ANNOTATION, ""))
+    return _Found(cluster, _with_hash(state, ports, pki), pki, copied=False)
 
 
 def _copy(text: str, cluster_id: str, address: str) -> RecordsCopy | None:

@@ -8,6 +8,7 @@ from dataclasses import fields, replace
 import pytest
 import yaml
 
+from sealcluster.api import RESTORE_ANNOTATION, RETIRE_AUTHORITIES_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION
 from sealcluster.core.paths import RECORDS_COPY
 from sealcluster.core.state import StateRecord
 from simulator.invariants import model_violations
@@ -119,6 +120,26 @@ def test_records_that_are_rebuilt_without_a_copy_equal_the_lost_ones(cli):
         before = before.with_changed_host(name, seen_claimed=False)
     after, compared = record(cli), {field.name for field in fields(before)} - NOT_RECOVERED.keys()
     assert {name: getattr(after, name) for name in compared} == {name: getattr(before, name) for name in compared}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("asked", ["restore", "rotation"])
+def test_an_old_request_in_the_manifest_is_not_carried_out_again(cli, asked):
+    machine, file = cli.machines("a")["a"], cli.folder / "from-git.yaml"
+    assert cli.run().code == 0
+    snapshot = f"default-m1/{machine.snapshots[-1].revision}"
+    rotation = {ROTATE_AUTHORITIES_ANNOTATION: "1", RETIRE_AUTHORITIES_ANNOTATION: "1"}
+    manifest = yaml.safe_load((cli.state / "default/cluster.yaml").read_text())
+    manifest["metadata"]["annotations"] = {RESTORE_ANNOTATION: snapshot} if asked == "restore" else rotation
+    file.write_text(yaml.safe_dump(manifest))
+    assert cli("apply", "-f", str(file), "--yes").code == 0
+    if asked == "restore":  # a host's journal has only its latest one
+        assert cli("restore", "--snapshot", snapshot, "--yes").code == 0
+    machine.files.remove(RECORDS_COPY)
+    started = set(cli.environment.model.ledger.starts)
+    lose_records(cli)
+    done = recover(cli, "-f", str(file))
+    assert (done.code, steps_since(cli, started)) == (0, {"safeguards"}), done.err
 
 
 @pytest.mark.thorough

@@ -20,7 +20,7 @@ from sealcluster.core.keys.key_files import ENCRYPTION_FILE, OWN_FILES, SERVICE_
 from sealcluster.core.ports import PKI
 from sealcluster.core.records.generation import Generation
 from sealcluster.core.records.records_copy import RecordsCopy
-from sealcluster.core.requests import IMPORTED
+from sealcluster.core.requests import IMPORTED, with_served_digests
 from sealcluster.core.rotation.authorities import rotating
 from sealcluster.core.safety.activities import has_existed
 from sealcluster.core.state import StateRecord
@@ -31,7 +31,7 @@ from sealcluster.core.state.kubeadm import InitRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.keys.keys_of_hosts import Files, Succeeds, with_keys_of_hosts
 from sealcluster.rules.records.creation_flags import Traces, with_recovered_flags
-from sealcluster.rules.records.generations import keys_digest, spec_parts
+from sealcluster.rules.records.generations import keys_digest, rotations_served_in, spec_parts
 from sealcluster.rules.registry.distribute_registry import COPY_JOB, REGISTRY_JOB
 from sealcluster.rules.registry.registry_access import with_kept_salt
 from sealcluster.rules.rollout.progress import held_back
@@ -145,6 +145,8 @@ def rebuilt_state(name: str, spec: SealClusterSpec, hosts: Mapping[str, HostView
         rotation=RotationRecord(IMPORTED, running=True) if rotating(pki) else RotationRecord(),
         generation=str(newest) if confirmed else "",
     )
+    for annotation, digests in rotations_served_in(newest).items():  # the manifest may still have these requests
+        state = with_served_digests(state, annotation, *digests)
     has_own_encryption = bool(pki.encryption) and not spec.adopt
     return with_recovered_flags(state, Traces((source, *ours.values()), has_own_encryption))
 

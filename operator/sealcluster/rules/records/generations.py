@@ -247,7 +247,12 @@ def without_served_power_request(state: StateRecord, view: ClusterView, newer: S
 
 def rotations_served_by_hosts(view: ClusterView) -> dict[str, list[str]]:
     """Return the digests of the latest requests for rotations that hosts know of, by annotation. Earlier releases told them none."""
-    parts = dict(next(iter(seen_by_hosts(view)), Generation()).parts)
+    return rotations_served_in(next(iter(seen_by_hosts(view)), Generation()))
+
+
+def rotations_served_in(generation: Generation) -> dict[str, list[str]]:
+    """Return the digests of the latest requests for rotations that the records of this generation had served, by annotation."""
+    parts = dict(generation.parts)
     return {annotation: wrap(parts[name], DIGEST_LENGTH) for annotation, name in _ROTATIONS.items() if name in parts}
 
 
