@@ -7,6 +7,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.safety.activities import Activity
 from sealcluster.core.safety.permits import CLUSTER_WORK, OUT_OF_SERVICE, WITHOUT_ETCD
+from sealcluster.core.state import StateRecord
 from sealcluster.core.unknown import UNKNOWN, Answer
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -24,12 +25,13 @@ from sealcluster.rules.removal.host_removal import (
     missing_disk_problem,
     out_of_reach,
 )
-from sealcluster.rules.removal.local_volumes import data_in_the_way
+from sealcluster.rules.removal.local_volumes import data_in_the_way, volumes_to_record
 from sealcluster.rules.safety import authorisations
 
 CLEAN = ActionType("clean", "clean the host", Stops.CLUSTER)
 UNCLAIM = ActionType("release", "release the host", Stops.NOTHING)
 GIVE_UP = ActionType("release", "release the host", Stops.CLUSTER)
+RECORD = ActionType("record", "record the volumes that cleaning would erase", Stops.NOTHING)
 
 
 class Teardown(Phase):
@@ -46,6 +48,8 @@ class Teardown(Phase):
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan the next step of each host in the inventory. The problem of one host does not hold up the others."""
         refusals = self._refusals(view)
+        if volumes_to_record(view) and not view.adopted:  # before any cleaning, which ends the API
+            return PhasePlan((Action(self.name, RECORD, why="only the API knows them"),), refusals, total=len(view.hosts))
         if refusals:
             return PhasePlan(problems=refusals, total=len(view.hosts))
         actions: list[Action] = []
@@ -113,9 +117,16 @@ class Teardown(Phase):
         return Action(self.name, UNCLAIM, host.name, why=why, waiting_for=wait, watch=(host.name,))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Clean the host, or take it out of the inventory."""
-        host = view.hosts[action.host]
-        if action.type is CLEAN:
-            await clean(context, view, host)
+        """Record the volumes, clean the host, or take it out of the inventory."""
+        if action.type is RECORD:
+            await context.executor.update_state(lambda state: _with_volumes(view, state))
+        elif action.type is CLEAN:
+            await clean(context, view, view.hosts[action.host])
         else:
-            await context.executor.update_state(lambda state: state.without_host(host.name))
+            await context.executor.update_state(lambda state: state.without_host(action.host))
+
+
+def _with_volumes(view: ClusterView, state: StateRecord) -> StateRecord:
+    for name, volumes in volumes_to_record(view).items():
+        state = state.with_changed_host(name, volumes_in_the_way=volumes)
+    return state

@@ -78,3 +78,20 @@ def test_the_status_names_the_pvcs_that_were_lost_with_the_control_plane_or_with
     assert "default-w1 lacks the data of the PVC default/orders" in shown, shown
     assert cli("retry", "--acknowledge-data", re.search(r"disk/default-w1@\w+", shown)[0]).code == 0
     assert f"default/orders were given up with {data_disks.VOLUMES} on default-w1" in status()
+
+
+def test_a_volume_holds_a_deletion_without_the_api_until_the_printed_command_gives_it_up(cli):
+    machines, model = cli.machines("a"), cli.environment.model
+    cli.run()
+    (kube,) = model.control_planes.by_ca.values()
+
+    async def claim():
+        add_local_volume(ObjectApi(model, kube), "default-m1", "data", path="/var/lib/kubelet/data")
+
+    cli.environment.run(claim())
+    assert cli("delete", "--reset", "--yes").code == 3
+    cli.environment.workloads.failing = True
+    held = cli("retry")
+    assert (held.code, "the volume pv-data" in held.err, machines["a"].owner is not None) == (3, True, True), held.err
+    done = cli(*re.search(r"sealcluster (retry default --acknowledge-data disk/default-m1@\w+)", held.err)[1].split())
+    assert (done.code, machines["a"].owner) == (0, None), done.err

@@ -286,7 +286,8 @@ OPERATION: Mapping[Reason, Entry] = {
         C.WORKERS_READY,
         TERMINAL,
         "A PersistentVolume lies in a directory that the cleaning of its host would delete, such as /var/lib/kubelet.",
-        "Copy the data to another place, then delete the PVC and the PersistentVolume.",
+        "Copy the data to another place, then delete the PVC and the PersistentVolume. "
+        "If the cluster is being deleted and its API is down, run the command in the message.",
     ),
     Reason.ENDPOINT_UNREACHABLE: for_cluster(
         C.ENDPOINT_REACHABLE,

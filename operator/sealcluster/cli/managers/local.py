@@ -5,7 +5,14 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 
-from sealcluster.api import RESTORE_ANNOTATION, SNAPSHOT_ANNOTATION, TAKE_OVER_ANNOTATION, SealCluster, SealClusterStatus
+from sealcluster.api import (
+    ACKNOWLEDGE_DATA_ANNOTATION,
+    RESTORE_ANNOTATION,
+    SNAPSHOT_ANNOTATION,
+    TAKE_OVER_ANNOTATION,
+    SealCluster,
+    SealClusterStatus,
+)
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.job_logs import INTERVAL, follow_job_logs, show_job_logs
@@ -195,8 +202,8 @@ class LocalManager(Manager):
         if not applied.deleting:
             self.apply("retry", request, wait, output, data=data)
             return
-        warn_of_options(f"{self.name} is being deleted", {"--output": output is not Format.TEXT, "--acknowledge-data": data})
-        delete_cluster(self.context, request, wait)
+        warn_of_options(f"{self.name} is being deleted", {"--output": output is not Format.TEXT})
+        delete_cluster(self.context, request, wait, {ACKNOWLEDGE_DATA_ANNOTATION: ",".join(data)} if data else None)
 
     def take_snapshots(self, output: Format, *, schedule: bool) -> Look | None:
         """Takes a snapshot on each control-plane host that answers, and changes nothing else but their safeguards."""

@@ -114,8 +114,8 @@ class StateRecord(Record):
     host through which its host joined. Recorded like `hardened`. Clusters of earlier releases change over at the start of their next
     update."""
     redundant: bool = False
-    """True if the registry has copies, and CoreDNS is kept on two hosts. Recorded like `hardened`. Clusters of earlier releases get it when a
-    second host is given the role registry."""
+    """True if the registry has copies, and CoreDNS is kept on two hosts. Recorded like `hardened`. Other clusters get it with their
+    next change. It has no effect while a host is foreign."""
     safeguards: bool = False
     """True if control-plane hosts take a first snapshot at once, and get `rules.etcd.safeguards` from commands. Recorded like `hardened`. Other
     clusters get it with `sealcluster snapshots --schedule`."""

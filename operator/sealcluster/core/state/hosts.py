@@ -84,6 +84,9 @@ class InventoryEntry(Record):
     the host ever had this file, because the entry is written first."""
     joined_settings: StoredIfSet[str] = ""
     """Identity of the settings with which a held worker has joined. If it is empty, these are the ones in `StateRecord.made_from`."""
+    volumes_in_the_way: StoredIfSet[Mapping[str, str]] = field(default_factory=dict)
+    """While the cluster is being deleted: the path of each PersistentVolume that cleaning would erase, by its name. Only the API knows
+    them, and a deletion goes on without it."""
 
     @property
     def machine_digest(self) -> str:

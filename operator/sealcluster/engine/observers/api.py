@@ -63,9 +63,7 @@ class ApiObserver:
         if number <= self._finished:
             return  # an observation that began later was faster
         self._finished = number
-        if (
-            self._known.in_force.deleting and self._known.retried_at is None
-        ):  # a volume that is in the way stays so while the API cannot be asked
+        if self._known.in_force.deleting:  # a volume that is in the way stays so while the API cannot be asked, also before it is on record
             facts = replace(facts, local_volumes={**self._known.cluster.local_volumes, **facts.local_volumes})
         if facts != self._known.cluster:  # the pod network is judged again for each new object
             self._known.cluster = facts

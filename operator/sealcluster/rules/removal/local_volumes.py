@@ -7,7 +7,9 @@ from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, LocalVolumePolicy
 from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
 from sealcluster.core.cluster_facts import NodeFacts
+from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
+from sealcluster.core.objects import short_list
 from sealcluster.core.plan import Problem
 from sealcluster.core.requests import open_acknowledgements, unused_value, with_served
 from sealcluster.core.state import StateRecord
@@ -15,6 +17,7 @@ from sealcluster.core.unknown import UNKNOWN, Unknown
 from sealcluster.core.view import ClusterView
 from sealcluster.core.volumes import LocalVolume, describe_claims
 from sealcluster.rules.commands import request_command
+from sealcluster.rules.hosts.missing_data import DISK_PREFIX
 from sealcluster.rules.hosts.ownership import ours
 from sealcluster.rules.names import CONTROL_PLANE_TAINTS
 
@@ -100,25 +103,52 @@ def volumes_of(view: ClusterView, host: HostView) -> tuple[LocalVolume, ...] | U
 
 
 def data_in_the_way(view: ClusterView, host: HostView, phase: str) -> Problem | Unknown | None:
-    """Return the problem of a host whose cleaning would delete the data of a volume; None if it would not."""
-    volumes = volumes_of(view, host)
+    """Return the problem of a host whose cleaning would delete the data of a volume; None if it would not.
+
+    A cluster that is being deleted may never get its API back, so a person can give the volumes up there.
+    """
+    volumes = volumes_in_the_way(view, host)
     if volumes is UNKNOWN:
         return UNKNOWN
+    if not volumes:
+        return None
+    volume = volumes[0]
+    remedy = f"copy the data to another place, then delete the PVC and the PersistentVolume {volume.name}"
+    if view.deleting:
+        given = open_acknowledgements(view.state, view.annotations, ACKNOWLEDGE_DATA_ANNOTATION)
+        value = f"{DISK_PREFIX}{host.name}@{digest(view.state.cluster_id, *sorted(each.name for each in volumes))[:8]}"
+        if value in given:
+            return None
+        command = request_command(view, ACKNOWLEDGE_DATA_ANNOTATION, ",".join((*given, value)))
+        remedy += f"; if the API is down, let the cleaning erase what is left in {short_list([each.path for each in volumes])}: {command}"
+    directory = next(filter(volume.lies_in, _cleaned_directories(view, host)))
+    owner = f" of the PVC {volume.claim}" if volume.claim else ""
+    victim = f"the volume {volume.name}{owner} in {volume.path}"
+    message = f"{host.name} is not cleaned: that would delete {directory}, and with it {victim}"
+    return Problem(Reason.DATA_IN_THE_WAY, message, host.name, phase, remedy)
+
+
+def volumes_in_the_way(view: ClusterView, host: HostView) -> list[LocalVolume] | Unknown:
+    """Return the volumes that the host's cleaning would erase. If the API has not listed them, those on record count."""
+    volumes = volumes_of(view, host)
+    if volumes is UNKNOWN:
+        recorded = host.entry.volumes_in_the_way if host.entry is not None and view.deleting else {}
+        return [LocalVolume(name, "", (host.name,), path) for name, path in recorded.items()] or UNKNOWN
     directories = _cleaned_directories(view, host)
-    for volume in volumes:
-        directory = next((each for each in directories if volume.lies_in(each)), None)
-        if directory is None:
+    return [volume for volume in volumes if any(map(volume.lies_in, directories))]
+
+
+def volumes_to_record(view: ClusterView) -> dict[str, dict[str, str]]:
+    """Return `InventoryEntry.volumes_in_the_way` for the hosts whose entries have something else."""
+    changed = {}
+    for host in view.hosts.values():
+        volumes = volumes_in_the_way(view, host)
+        if host.entry is None or volumes is UNKNOWN:
             continue
-        owner = f" of the PVC {volume.claim}" if volume.claim else ""
-        victim = f"the volume {volume.name}{owner} in {volume.path}"
-        return Problem(
-            Reason.DATA_IN_THE_WAY,
-            f"{host.name} is not cleaned: that would delete {directory}, and with it {victim}",
-            host.name,
-            phase,
-            f"copy the data to another place, then delete the PVC and the PersistentVolume {volume.name}",
-        )
-    return None
+        paths_by_name = {volume.name: volume.path for volume in volumes}
+        if paths_by_name != host.entry.volumes_in_the_way:
+            changed[host.name] = paths_by_name
+    return changed
 
 
 def _cleaned_directories(view: ClusterView, host: HostView) -> tuple[str, ...]:

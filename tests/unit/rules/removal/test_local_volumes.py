@@ -89,6 +89,45 @@ def test_no_host_is_cleaned_at_the_cost_of_a_volume(changes, said):
     assert words(rules.data_in_the_way(*on("w1", changes), "phase")) == said
 
 
+PATH = "/var/lib/kubelet/pv"
+RECORDED = s.entry("w1", volumes_in_the_way={"pv": PATH})
+
+
+def given_up(view):
+    """Follows the remedy."""
+    return annotated(ACKNOWLEDGE, rules.data_in_the_way(view, view.hosts["w1"], "phase").remedy.rpartition("=")[2])(view)
+
+
+@table(
+    "changes, said",
+    {
+        "the API has never listed the volumes": ([], UNKNOWN),
+        "one is on record": (RECORDED, Says(f"the volume pv in {PATH};", f"erase what is left in {PATH}:", "=disk/w1@")),
+        "the API says that it is gone": ([RECORDED, s.api(local_volumes={"w1": ()})], None),
+        "a person gives it up": ([RECORDED, given_up], None),
+        "the API returns after that": ([RECORDED, given_up, volume(path=PATH)], None),
+        "it lists another volume then": ([RECORDED, given_up, volume(path=PATH, name="other")], Says("the volume other")),
+        "only the host's removal was acknowledged": ([RECORDED, annotated(ACKNOWLEDGE, "w1")], Says("=w1,disk/w1@")),
+    },
+)
+def test_a_deletion_spares_a_volume_until_it_is_gone_or_given_up(changes, said):
+    assert words(rules.data_in_the_way(*on("w1", s.DELETING, changes), "phase")) == said
+
+
+@table(
+    "changes, volumes",
+    {
+        "a volume is in the way": (volume(path=PATH), {"w1": {"pv": PATH}}),
+        "it is on record": ([volume(path=PATH), RECORDED], {}),
+        "it is elsewhere": (volume(), {}),
+        "it is gone": ([RECORDED, s.api(local_volumes={"w1": ()})], {"w1": {}}),
+        "the API is down": (RECORDED, {}),
+    },
+)
+def test_which_volumes_a_deletion_records(changes, volumes):
+    assert rules.volumes_to_record(cluster(s.DELETING, changes)) == volumes
+
+
 @table(
     "changes, warnings",
     {
