@@ -18,6 +18,7 @@ NAMED = [
     ("operator.md", "## Several replicas"),
     ("production.md", "# Production checklist"),
     ("security.md", "### By hand"),
+    ("shutdown.md", "## Shut it down"),
     ("upgrades.md", "## Roll back an upgrade"),
 ]
 """Each page that a message or the chart names, with what the reader is sent there for."""
