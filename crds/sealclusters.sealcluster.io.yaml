@@ -2711,6 +2711,11 @@ spec:
                 type: string
                 description: Value for the annotation sealcluster.io/take-over, which the command take-over sets. Present
                   only while the hosts have seen newer records or another manager. It is unrelated to takeOver in spec.images.
+              retireAuthorities:
+                maxLength: 256
+                type: string
+                description: Value for the annotation sealcluster.io/retire-authorities. Present only while a rotation waits
+                  for that approval.
               lastFailure:
                 description: Most recent failure. Kept until the cluster is Ready again.
                 properties:

@@ -7,7 +7,7 @@ import yaml
 
 ROOT = Path(__file__).resolve().parent.parent
 PACK = ROOT / "examples" / "argocd"
-ACTIONS = ("pause", "resume", "retry", "approve", "approve-removal")
+ACTIONS = ("pause", "resume", "retry", "approve", "approve-removal", "retire-authorities")
 KIND = "sealcluster.io_SealCluster"
 NOTE = "# Generated from the .lua files beside it by hack/gen_argocd.py; do not edit.\n"
 PATCH_USE = "# kubectl -n argocd patch configmap argocd-cm --patch-file argocd-cm.yaml\n"

@@ -74,6 +74,7 @@ data:
         ["retry"] = { ["disabled"] = paused or not failing, ["iconClass"] = "fa fa-fw fa-redo" },
         ["approve"] = { ["disabled"] = paused or not updateWaits, ["iconClass"] = "fa fa-fw fa-check" },
         ["approve-removal"] = { ["disabled"] = paused or status.removal == nil, ["iconClass"] = "fa fa-fw fa-trash" },
+        ["retire-authorities"] = { ["disabled"] = paused or status.retireAuthorities == nil, ["iconClass"] = "fa fa-fw fa-key" },
       }
     definitions:
     - name: pause
@@ -120,4 +121,17 @@ data:
           obj.metadata.annotations = {}
         end
         obj.metadata.annotations["sealcluster.io/approve-removal"] = obj.status.removal.digest
+        return obj
+    - name: retire-authorities
+      action.lua: |
+        -- End a rotation of the CAs. Every kubeconfig from before the rotation stops working.
+
+        -- Argo CD's API also runs an action that is not offered.
+        if obj.status == nil or obj.status.retireAuthorities == nil then
+          error("no rotation waits for an approval", 0)
+        end
+        if obj.metadata.annotations == nil then
+          obj.metadata.annotations = {}
+        end
+        obj.metadata.annotations["sealcluster.io/retire-authorities"] = obj.status.retireAuthorities
         return obj

@@ -22,4 +22,5 @@ return {
   ["retry"] = { ["disabled"] = paused or not failing, ["iconClass"] = "fa fa-fw fa-redo" },
   ["approve"] = { ["disabled"] = paused or not updateWaits, ["iconClass"] = "fa fa-fw fa-check" },
   ["approve-removal"] = { ["disabled"] = paused or status.removal == nil, ["iconClass"] = "fa fa-fw fa-trash" },
+  ["retire-authorities"] = { ["disabled"] = paused or status.retireAuthorities == nil, ["iconClass"] = "fa fa-fw fa-key" },
 }

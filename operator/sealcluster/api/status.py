@@ -557,6 +557,9 @@ class SealClusterStatus(StatusModel):
     """Value for the annotation sealcluster.io/take-over, which the command take-over sets. Present only while the hosts have seen newer
     records or another manager. It is unrelated to takeOver in spec.images."""
 
+    retire_authorities: Short | None = None
+    """Value for the annotation sealcluster.io/retire-authorities. Present only while a rotation waits for that approval."""
+
     last_failure: Failure | None = None
     """Most recent failure. Kept until the cluster is Ready again."""
 

@@ -106,7 +106,7 @@ def previewed(context: Context, records: Records, request: Request, listed: Sequ
 def _end(context: Context, command: str, records: Records, report: Report, wait: WaitOptions, asked: Mapping[str, str]) -> NoReturn:
     """Hands the cluster over if it is to manage itself and its operator works, then exits with a code that tells the result."""
     if command == "run" and report.ready:
-        print_message("before you use the cluster in production, follow the checklist in docs/production.md")
+        print_message('before you use the cluster in production, follow the page "Production checklist" of the manual')
     switched = ended_power_request(requests(report.view), asked)
     undone = undone_request(requests(report.view), asked) if report.ready and switched is None else ""
     if undone:

@@ -29,6 +29,7 @@ from sealcluster.api import (
     SnapshotStatus,
 )
 from sealcluster.api import Failure as FailureStatus
+from sealcluster.api.conditions import Reason
 from sealcluster.api.reasons.catalog import CATALOGUE
 from sealcluster.api.remedies import written_for
 from sealcluster.api.status import MAX_ARCH, MAX_BACKUPS, MAX_CLUSTERFILE, MAX_HOST_STATUSES, MAX_RETRY, MAX_SNAPSHOTS, MAX_VERSION
@@ -37,6 +38,7 @@ from sealcluster.core.disruption.drains import drain_of
 from sealcluster.core.host_view import HostView
 from sealcluster.core.observed_cluster import BackupView
 from sealcluster.core.plan import Action, PhasePlan, Problem, host_of_queue
+from sealcluster.core.requests import retirement_value
 from sealcluster.core.safety.authorisation import Basis
 from sealcluster.core.view import ClusterView
 from sealcluster.phases import Phase
@@ -45,6 +47,7 @@ from sealcluster.phases.rollout import Rollout
 from sealcluster.pki.backup_signature import public_key
 from sealcluster.render.fingerprint import fingerprint
 from sealcluster.rules.add_ons.network_updates import has_network_update
+from sealcluster.rules.names import REPLACE_AUTHORITIES
 from sealcluster.rules.power.messages import describe
 from sealcluster.rules.rollout.approval import plan_digest
 from sealcluster.rules.rollout.held_workers import describe_hold
@@ -99,6 +102,7 @@ def make_status(
         newer_recipes=newer_recipes(view) or None,
         add_ons=(report.add_ons or None) if view.images else before.add_ons,
         warnings=status_warnings(view) or None,
+        retire_authorities=_awaited_retirement(report),
         take_over=(view.hold.take_over or None) if view.hold is not None else None,
         last_failure=_last_failure(report, before.last_failure, keep=keep_failure),
         certificates=_certificates(report),
@@ -263,6 +267,15 @@ def _rollout(report: Report) -> RolloutStatus | None:
         return None
     minutes = math.ceil(plan.seconds_left / 60) or None
     return RolloutStatus(digest=plan_digest(report.view), updated=plan.done, total=plan.total, minutes_left=minutes)
+
+
+def _awaited_retirement(report: Report) -> str | None:
+    """The value that approves the end of the old CAs, while a rotation waits for it. One that is too long cannot be shown."""
+    plan = report.plans.get(REPLACE_AUTHORITIES)
+    if plan is None or not any(problem.reason is Reason.AWAITING_APPROVAL for problem in plan.problems):
+        return None
+    value = retirement_value(report.view.state)
+    return value if len(value) <= SHORT else None
 
 
 def _last_failure(report: Report, before: FailureStatus | None, *, keep: bool) -> FailureStatus | None:

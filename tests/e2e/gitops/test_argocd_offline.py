@@ -47,7 +47,14 @@ def test_actions(argocd):
     obj = manifest({"paused": False})
     obj["status"] = {"conditions": [{"type": "Stalled", "status": "True"}]}
     rows = [line.split() for line in argocd("list-actions", obj).splitlines()[1:]]
-    assert sorted(rows) == [["approve", "true"], ["approve-removal", "true"], ["pause", "false"], ["resume", "true"], ["retry", "false"]]
+    assert sorted(rows) == [
+        ["approve", "true"],
+        ["approve-removal", "true"],
+        ["pause", "false"],
+        ["resume", "true"],
+        ["retire-authorities", "true"],
+        ["retry", "false"],
+    ]
     assert changed(argocd("run-action", obj, "pause")) == {"<   paused: false", ">   paused: true"}
     paused = {**obj, "spec": {**obj["spec"], "paused": True}}
     assert changed(argocd("run-action", paused, "resume")) == {"<   paused: true", ">   paused: false"}

@@ -6,9 +6,10 @@ import os
 import pytest
 
 import sampling
-from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION
+from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION, ROTATE_AUTHORITIES_ANNOTATION, SealClusterStatus
 from sealcluster.api.conditions import Reason
 from sealcluster.core.rotation.authorities import in_use, replaced, rotating
+from sealcluster.status.builder import status_of
 from sim.simulate import cluster, rows, simulate
 from simulator import scenarios, specs
 from simulator.model import certificate_texts
@@ -83,10 +84,12 @@ def test_former_authorities_stay_accepted_until_a_person_says_otherwise():
         ask(sim)
         report = await sim.until(lambda r: any(p.reason == Reason.AWAITING_APPROVAL for p in r.problems))
         assert "kubectl annotate" in next(p.remedy for p in report.problems if p.reason == Reason.AWAITING_APPROVAL)
+        assert status_of(report, SealClusterStatus()).retire_authorities == "1"
         await asyncio.sleep(3600)
         assert {m.files.text(f"{PKI}/ca.crt") for m in sim.model.machines.values() if m.name.startswith("m")} == {former}
         ask(sim, retire=True)
-        await sim.until(lambda r: not r.view.state.rotation.running and r.ready)
+        report = await sim.until(lambda r: not r.view.state.rotation.running and r.ready)
+        assert status_of(report, SealClusterStatus()).retire_authorities is None
         ended(sim, former)
         assert set(refused) == set()
         sim.work()

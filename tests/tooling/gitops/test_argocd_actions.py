@@ -9,7 +9,7 @@ from lupa.lua51 import LuaError
 
 from labkit import argocd
 from labkit.manifests import ROOT, manifest
-from sealcluster.api import APPROVE_ANNOTATION, RETRY_ANNOTATION, parse
+from sealcluster.api import APPROVE_ANNOTATION, RETIRE_AUTHORITIES_ANNOTATION, RETRY_ANNOTATION, parse
 from sealcluster.api.cluster import APPROVE_REMOVAL_ANNOTATION
 
 ACTIONS = ROOT / "examples" / "argocd" / "actions"
@@ -64,6 +64,12 @@ def test_an_update_can_be_approved_only_while_it_waits_for_that() -> None:
     assert offered(cluster(conditions=waits)) == {"pause"}
 
 
+def test_old_cas_are_retired_by_an_action_of_its_own_so_that_no_approval_of_an_update_ends_kubeconfigs() -> None:
+    obj = cluster(conditions=[{"type": "Reconciling", "status": "True", "reason": "AwaitingApproval"}], retireAuthorities="7@again")
+    assert offered(obj) == {"pause", "retire-authorities"}
+    assert argocd.act(obj, script("retire-authorities"))[1] == {"metadata": {"annotations": {RETIRE_AUTHORITIES_ANNOTATION: "7@again"}}}
+
+
 @pytest.mark.parametrize("annotations", [None, {"owner": "team", APPROVE_ANNOTATION: "old", APPROVE_REMOVAL_ANNOTATION: "old"}])
 @pytest.mark.parametrize(
     ("action", "written"),
@@ -79,7 +85,7 @@ def test_an_approval_copies_its_own_digest_and_nothing_else(
 
 
 @pytest.mark.parametrize("obj", [manifest(), cluster()], ids=["no status", "nothing waits"])
-@pytest.mark.parametrize("action", ["approve", "approve-removal"])
+@pytest.mark.parametrize("action", ["approve", "approve-removal", "retire-authorities"])
 def test_an_approval_of_nothing_is_an_error(action: str, obj: dict[str, Any]) -> None:
     with pytest.raises(LuaError, match="waits for an approval"):
         argocd.act(obj, script(action))

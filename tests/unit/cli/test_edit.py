@@ -16,11 +16,11 @@ def edit(cli):
     cli.machines("a", "b", "c")
     assert cli.run().code == 0
 
-    def edit(*commands, answers=""):
+    def edit(*commands, answers="", options=()):
         (cli.folder / "commands").write_text("".join(f'{command} "$1"\n' for command in commands))
         editor = cli.folder / "my editor"
         editor.write_text(f'cd {cli.folder}; next=$(head -n 1 commands); sed -i 1d commands; eval "$next"\n')
-        return cli("edit", stdin=answers, env={"VISUAL": f"sh '{editor}'"})
+        return cli("edit", *options, stdin=answers, env={"VISUAL": f"sh '{editor}'"})
 
     return edit
 
@@ -86,3 +86,10 @@ def test_a_change_while_the_editor_is_open_is_not_overwritten(cli, edit):
     done = edit(f"sed -i 's/generation: 1/generation: 2/' {cli.state}/default/cluster.yaml; {ADD_WORKER}", answers="y\n")
     assert (done.code, "another command has just changed it" in done.err) == (1, True)
     assert (hosts(cli), "w9" in drafts(cli)[0].read_text()) == (["default-m1"], True)
+
+
+def test_with_yes_a_valid_text_is_applied_and_an_invalid_one_is_kept_without_a_question(cli, edit):
+    refused = edit(ADD_WORKER.replace("worker]", "wroker]"), options=["--yes"])
+    assert (refused.code, len(drafts(cli)), "Edit again?" in refused.err) == (2, 1, False), refused.err
+    done = edit("sed -i s/wroker/worker/", options=["-y"])
+    assert (done.code, hosts(cli), "plan for default: " in done.out, "Apply?" in done.err) == (0, ["default-m1", "w9"], True, False)

@@ -23,7 +23,7 @@ def test_run_creates_a_cluster_and_prints_how_to_use_it(cli):
 
 def test_only_run_ends_with_the_production_checklist(cli):
     cli.machines("a")
-    assert cli.run().err.endswith("follow the checklist in docs/production.md\n")
+    assert cli.run().err.endswith('follow the page "Production checklist" of the manual\n')
     assert "checklist" not in cli("retry").err
 
 

@@ -7,6 +7,9 @@ import shlex
 import subprocess
 from dataclasses import replace
 from pathlib import Path
+from typing import Annotated
+
+import typer
 
 from sealcluster.api import InvalidSealCluster, SealCluster
 from sealcluster.api.conditions import Reason
@@ -27,9 +30,15 @@ from sealcluster.cli.state.records import Records, to_manifest, to_yaml
 from sealcluster.core.errors import SealError, TerminalError, invalid_spec
 
 _HEADER = "# Save and close to see the plan; nothing is changed before you agree. To discard your edits, empty the file.\n"
+_HEADER_WITH_YES = "# Save and close to apply this without a question. To discard your edits, empty the file.\n"
 
 
-def edit(wait: WaitOptions, context: Context, cluster: ClusterArgument = None) -> None:
+def edit(
+    wait: WaitOptions,
+    context: Context,
+    cluster: ClusterArgument = None,
+    yes: Annotated[bool, typer.Option("-y", "--yes", help="Apply a valid text without a question, also if it removes hosts.")] = False,
+) -> None:
     """Open the manifest in $VISUAL or $EDITOR, show the plan, and apply it if you agree.
 
     Until your text is applied, it is kept in the state directory, and the next `edit` opens it again.
@@ -37,10 +46,10 @@ def edit(wait: WaitOptions, context: Context, cluster: ClusterArgument = None) -
     manager = recorded_manager(context, cluster)
     records, applied = manager.records, manager.cluster()
     manager.require_changeable("changing")
-    original = (_HEADER + to_yaml(to_manifest(applied))).encode()
+    original = ((_HEADER_WITH_YES if yes else _HEADER) + to_yaml(to_manifest(applied))).encode()
     file = _open_draft(records, applied, original)
     try:
-        request = _edit_until_agreed(context, records, applied, file, original, wait)
+        request = _edit_until_agreed(context, records, applied, file, original, wait, yes=yes)
         if request is None:
             file.unlink(missing_ok=True)
             print_message("nothing was changed")
@@ -66,7 +75,7 @@ def _open_draft(records: Records, applied: SealCluster, original: bytes) -> Path
 
 
 def _edit_until_agreed(
-    context: Context, records: Records, applied: SealCluster, file: Path, original: bytes, wait: WaitOptions
+    context: Context, records: Records, applied: SealCluster, file: Path, original: bytes, wait: WaitOptions, *, yes: bool
 ) -> Request | None:
     """Returns the request to which the user has agreed; None if the text asks for nothing."""
     while True:
@@ -78,10 +87,10 @@ def _edit_until_agreed(
             request = _show_plan(context, records, applied, _read(context, records, applied, file), wait)
         except (InvalidSealCluster, SealError) as error:
             _print_error(error)
-            if answer("Edit again? [Y/n]") in ("", "y", "yes"):
+            if not yes and answer("Edit again? [Y/n]") in ("", "y", "yes"):
                 continue
             raise _declined(applied) from None
-        reply = answer("Apply? [y/N, or e to edit again]")
+        reply = "yes" if yes else answer("Apply? [y/N, or e to edit again]")
         if reply in ("y", "yes"):
             return request
         if reply not in ("e", "edit"):
