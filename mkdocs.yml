@@ -87,7 +87,7 @@ nav:
   - Architecture: design/architecture.md
   - Threat model: design/threat-model.md
   - Simulation: design/simulation.md
-  - Tests on lab machines: design/testing.md
+  - Tests: design/testing.md
   - Performance: performance.md
   - Exact rules:
     - Hosts: design/hosts.md
