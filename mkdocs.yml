@@ -58,7 +58,6 @@ nav:
   - Shut down and start: shutdown.md
   - Several administrators, or CI: administrators.md
   - Upgrade Kubernetes and the OS: upgrades.md
-  - Find newer versions: upgrade-command.md
   - Kubelet and control-plane settings: kubelet.md
   - Prepare hosts with scripts: host-scripts.md
   - GPU nodes: gpu.md
