@@ -81,8 +81,6 @@ def apply_request(
         if listed:
             previewed(context, records, request, listed, quiet=True)
         cluster = _store(context, records, before, request)
-        if before is None or command == "apply":
-            records.store_made_by_run(value=command == "run")
         if acknowledged:
             cluster = _with_acknowledged_data(context, records, cluster, acknowledged)
         if command == "retry":

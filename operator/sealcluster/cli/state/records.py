@@ -38,7 +38,6 @@ from sealcluster.readers import go_yaml, user_yaml
 log = logging.getLogger("sealcluster.cli")
 
 _BEFORE_RUN = "before-run.json"
-_MADE_BY_RUN = "made-by-run"
 _HEADER = "# The SealCluster that was applied last. Edit a copy and `sealcluster apply -f` it; edits here are overwritten.\n"
 
 
@@ -115,17 +114,6 @@ class Records:
     def settle(self) -> None:
         """Makes all of the applied SealCluster stay, whatever a later `run` names."""
         (self.directory / _BEFORE_RUN).unlink(missing_ok=True)
-
-    def is_made_by_run(self) -> bool:
-        """Returns True if `run` has created the cluster, and no manifest was applied since."""
-        return (self.directory / _MADE_BY_RUN).exists()
-
-    def store_made_by_run(self, *, value: bool) -> None:
-        """Stores what `is_made_by_run` returns."""
-        if value:
-            private_files.write(self.directory / _MADE_BY_RUN, b"")
-        else:
-            (self.directory / _MADE_BY_RUN).unlink(missing_ok=True)
 
     def settings(self) -> Settings:
         """Returns the registry settings."""
