@@ -2,6 +2,7 @@
 
 import asyncio
 import re
+from dataclasses import replace
 
 import pytest
 
@@ -15,6 +16,7 @@ from sealcluster.rules.etcd.backup_copies import usable_copies
 from sim.simulate import cluster, rows, simulate
 from simulator import copies, scenarios, specs
 from simulator.day_two import NEW_VERSION
+from simulator.model.etcd import MIB
 from simulator.model.machine import Machine
 
 ONE = cluster("m1", "w1")
@@ -178,6 +180,21 @@ def test_three_hosts_do_not_wait_for_the_former_nodes_and_keep_them():
         assert {name: node.uid for name, node in sim.kube.nodes.items()} == uids
 
     simulate(cluster("m1", "m2", "m3", "w1"), scenario)
+
+
+def test_the_backup_of_an_etcd_whose_objects_fill_its_quota_comes_back_with_a_higher_one():
+    async def scenario(sim):
+        await backed_up(sim)
+        for content in sim.model.snapshots.values():
+            content["space"] = replace(content["space"], objects=2048 * MIB)
+        sim.model.reinstall(sim.machine("m1"))
+        await confirm(sim)
+        await sim.until(lambda report: any("raise quota-backend-bytes" in problem.message for problem in report.problems), 900)
+        etcd = {"local": {"extraArgs": [{"name": "quota-backend-bytes", "value": str(4096 * MIB)}]}}
+        sim.submit(cluster("m1", "w1", kubeadm={"cluster": {"apiVersion": "kubeadm.k8s.io/v1beta4", "etcd": etcd}}))
+        await sim.settled(3000)
+
+    simulate(ONE, scenario)
 
 
 def test_a_reverted_machine_is_confirmed_with_the_key_that_it_still_has():

@@ -25,6 +25,7 @@ from simulator.model import api_server_files, certificate_texts, configs, data_m
 from simulator.model.content_ops import pull_images, read_parts, unpack
 from simulator.model.control_plane import CONTROL_PLANE_MANIFESTS, api_server_version, version_in
 from simulator.model.etcd import EtcdRefused, Member
+from simulator.model.etcd_ops import CONTENT, SPACE
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.kube import ModelKube, Taint
 from simulator.model.machine import (
@@ -202,9 +203,7 @@ async def init(run: Execution, op: KubeadmInit) -> None:
     machine.units.start("kubelet", run.now)
     await run.spend(0.2)
     write_manifests(run, kube)
-    member = kube.etcd.found(config.node.name, f"https://{config.node.address}:2380", machine.name)
-    machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
-    machine.files.write(f"{MANIFESTS}/etcd.yaml", _etcd_manifest(kube, machine, op.etcd_image), 0o600)
+    _found_etcd(run, op, kube, config.node.name, config.node.address)
     await run.until(
         CONTROL_PLANE_TIMEOUT,
         "waiting for the control plane",
@@ -232,12 +231,24 @@ async def init(run: Execution, op: KubeadmInit) -> None:
         run.model.violate(f"kubeadm init succeeded {successes[run.owner]} times for cluster {run.owner}")
 
 
+def _found_etcd(run: Execution, op: KubeadmInit, kube: ModelKube, name: str, address: str) -> None:
+    machine, etcd = run.machine, kube.etcd
+    member = etcd.found(name, f"https://{address}:2380", machine.name)
+    machine.files.write(ETCD_DATA, f"{etcd.id}/{member.id}".encode())
+    machine.files.write(f"{MANIFESTS}/etcd.yaml", _etcd_manifest(kube, machine, op.etcd_image), 0o600)
+    if op.snapshot:
+        etcd.inherit(run.model.snapshots[op.snapshot][SPACE])
+        etcd.admit_writes()
+        if member.size >= etcd.quota(member):
+            raise Failed(1, "starting etcd from the snapshot: its objects fill the quota; raise quota-backend-bytes")
+
+
 def _start_from_snapshot(run: Execution, kube: ModelKube, snapshot: str) -> None:
     machine, version = run.machine, kube.version
     if snapshot not in machine.store:
         raise Failed(66, "starting etcd from the snapshot: the snapshot is not on this host")
-    for name, value in run.model.snapshots[snapshot].items():
-        setattr(kube, name, copy.deepcopy(value))
+    for name in CONTENT:
+        setattr(kube, name, copy.deepcopy(run.model.snapshots[snapshot][name]))
     kube.version = version  # kubeadm writes its static pods and its configuration whatever the snapshot has
     # During a rotation, workers may have the new CA already.
     for successor in certificates((machine.files.text(f"{SUCCESSORS['ca']}.crt"), ""))[:1]:
