@@ -112,4 +112,4 @@ class Etcd(ApiModel):
 
     automatic_backups: Annotated[bool, Strict()] | None = None
     """Keep the newest backups, encrypted and signed, on up to two workers and in the state directory of the CLI. A lost control plane is
-    rebuilt from them. False deletes them. Default: true, unless the cluster was adopted or created by a release before 0.5.0."""
+    rebuilt from them. False deletes them. Default: true."""

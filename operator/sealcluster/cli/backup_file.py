@@ -16,15 +16,19 @@ from sealcluster.cli.context import Context
 from sealcluster.cli.hosts.targets import target_resolver
 from sealcluster.cli.inspect import observe_subject
 from sealcluster.cli.managers.base import Subject
+from sealcluster.cli.records_from_backup import snapshot_file
 from sealcluster.cli.state.private_files import sync_folder
-from sealcluster.core.errors import TerminalError, invalid_spec
+from sealcluster.core.errors import SealError, TerminalError, invalid_spec
 from sealcluster.core.etcd import backup_content
+from sealcluster.core.etcd.backup_content import BadBackup
 from sealcluster.core.facts import Snapshot
 from sealcluster.core.host_view import HostView
-from sealcluster.core.ports import Contents
+from sealcluster.core.ports import Contents, Database, Opened
 from sealcluster.core.view import ClusterView
+from sealcluster.engine.etcd.backup_copies import require_cluster
 from sealcluster.phases.backups import records_of_backup
 from sealcluster.pki.backup_signature import public_key, sign
+from sealcluster.rules.etcd.backup_copies import DIRECTORY, usable_copies
 from sealcluster.rules.etcd.backups import NextBackup, newest_source
 
 CLOCK_SLACK = 2.0
@@ -96,6 +100,8 @@ async def write(context: Context, subject: Subject, target: Target, began: float
     state, _ = await subject.records.load_state()
     is_between_versions = state is not None and bool(state.upgrade_start)  # only then does the snapshot's spec depend on the images
     view = (await observe_subject(context, subject, images=is_between_versions)).view
+    if view.adopted and newest_source(view) is None and usable_copies(view):  # no rebuild reads its copies
+        return await _write_copy(context, subject, view, target)
     host = _source(view)
     assert host.spec is not None and host.facts is not None and view.pki is not None
     snapshot, signer = host.facts.snapshots[0], public_key(view.pki)
@@ -110,6 +116,56 @@ async def write(context: Context, subject: Subject, target: Target, began: float
                     await _write_files(target, blocks, signer)
     age = view.clock_of(host) - snapshot.time
     return Written(snapshot, signer, is_new=age <= view.now - began + CLOCK_SLACK)
+
+
+async def _write_copy(context: Context, subject: Subject, view: ClusterView, target: Target) -> Written:
+    """Write the newest intact copy that a worker or the state directory has."""
+    assert view.pki is not None
+    pki = view.pki
+    signer = public_key(pki)
+    with context.spinner(f"writing {target.file}"), snapshot_file(context, rebuild=True) as path:
+        assert path is not None
+        opened = await _open_copy(context, subject, view, path)
+        manifest, contents = opened.manifest, opened.manifest.files[backup_content.SNAPSHOT]
+        snapshot = Snapshot(0, manifest.time, manifest.revision, contents.size, manifest.version)
+        members = backup_content.members(opened.records, snapshot, contents, lambda _pki, text: sign(pki, text))
+        database = Database(contents.size, contents.sha256, _blocks_of(path))
+        async with aclosing(context.environment.encrypt_backup(members, database, snapshot.time, target.recipients)) as blocks:
+            await _write_files(target, blocks, signer)
+    return Written(snapshot, signer, is_new=False)
+
+
+async def _open_copy(context: Context, subject: Subject, view: ClusterView, database: Path) -> Opened:
+    """Verify the newest copy that can be read, and write its snapshot to `database`."""
+    assert view.pki is not None
+    resolve, causes = await target_resolver(subject.cluster, subject.records), []
+    async with context.environment.connect(context.common.root, subject.settings) as connections:
+        ports = connections.ports(subject.records)
+        for copy in usable_copies(view):
+            spec = view.hosts[copy.place].spec if copy.place != DIRECTORY else None
+            if spec is not None:
+                reading = ports.hosts.host(await resolve(spec)).read_backup(copy.backup.file, view.state.cluster_id)
+            elif copy.place == DIRECTORY and ports.management.backup_folder is not None:
+                reading = ports.management.backup_folder.read(copy.backup.file)
+            else:
+                continue
+            try:
+                async with reading as blocks:
+                    opened = await ports.backups.unseal(blocks, view.pki, copy.backup.name, database)
+                require_cluster(opened, view.state.cluster_id)
+            except (BadBackup, SealError) as error:
+                causes.append(f"{copy.backup.file} {copy.at}: {error}")
+                database.unlink(missing_ok=True)  # noqa: ASYNC240 - a command has no other task that could wait
+            else:
+                return opened
+    text = f"writing a backup of {view.name}: no copy can be opened: {'; '.join(causes)}"
+    raise TerminalError(text, reason=Reason.BACKUP_FAILED, remedy="bring back a worker that has an intact one, and list it in spec.hosts")
+
+
+async def _blocks_of(path: Path) -> AsyncIterator[bytes]:
+    with path.open("rb") as file:
+        while block := file.read(1 << 20):
+            yield block
 
 
 def _source(view: ClusterView) -> HostView:

@@ -7,6 +7,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.rules.etcd.backup_copies import DIRECTORY, FIELD, Copy, keeps_copies, stored_copies, usable_copies
 from sealcluster.rules.etcd.backup_places import can_hold, has_failed_copy, holders, host_of_directory, missing_copies
 from sealcluster.rules.etcd.snapshots import has_healthy_member, is_before_first_snapshot
+from sealcluster.rules.keys.encryption import key_file_outside_backups
 from sealcluster.status.conditions import moment, shorten, timestamp
 
 NO_BACKUP = "no backup outside the control plane is known"
@@ -22,7 +23,9 @@ def surviving_copies(view: ClusterView) -> tuple[Copy, ...]:
 
 
 def backup_copies(view: ClusterView) -> tuple[BackupCopyStatus, ...] | None:
-    """Return the newest of them for the status."""
+    """Return the newest of them for the status. Without the keys that encrypt etcd's content, they do not count as backups."""
+    if key_file_outside_backups(view):
+        return None
     shown = tuple(
         BackupCopyStatus(
             name=copy.id,
@@ -58,6 +61,8 @@ def backup_warnings(view: ClusterView) -> Iterator[str]:
     is_running = any(map(has_healthy_member, view.joined_control_plane)) and not view.deleting and view.pki is not None
     if not is_running:
         return
+    if file := key_file_outside_backups(view):
+        yield f"no copy of etcd is a whole backup: none has the keys that encrypt its Secrets; keep {file} outside the cluster"
     if not _may_have_backup(view):
         if why := _why_none(view):
             yield f"{NO_BACKUP}: {why}"
@@ -67,10 +72,8 @@ def backup_warnings(view: ClusterView) -> Iterator[str]:
 
 def _why_no_newer(view: ClusterView) -> str:
     """Return why no later backup will follow those that exist, and the remedy; empty if one can."""
-    if view.spec.etcd.automatic_backups is False:  # they are about to be deleted
+    if not keeps_copies(view):  # they are about to be deleted
         return ""
-    if not keeps_copies(view):
-        return f"set {FIELD} to true"
     is_short_of_room = any(can_hold(view, host) for host in view.desired_hosts) and not holders(view)
     return _why_no_worker(view) if is_short_of_room and view.hold is None else ""
 

@@ -1,6 +1,7 @@
 """The records still exist when the control plane is lost. One confirmation rebuilds it from a backup on a worker."""
 
 import asyncio
+import json
 import re
 from dataclasses import replace
 
@@ -193,6 +194,21 @@ def test_the_backup_of_an_etcd_whose_objects_fill_its_quota_comes_back_with_a_hi
         etcd = {"local": {"extraArgs": [{"name": "quota-backend-bytes", "value": str(4096 * MIB)}]}}
         sim.submit(cluster("m1", "w1", kubeadm={"cluster": {"apiVersion": "kubeadm.k8s.io/v1beta4", "etcd": etcd}}))
         await sim.settled(3000)
+
+    simulate(ONE, scenario)
+
+
+def test_a_cluster_that_was_created_without_backups_gets_one_without_a_job_and_comes_back_from_it():
+    async def scenario(sim):
+        await backed_up(sim)
+        await sim.operators[-1].kill()
+        sim.management.state = json.dumps(json.loads(sim.management.state) | {"backs_up": False})
+        sim.machine("w1").backups.clear()
+        sim.work()
+        sim.start()
+        await asyncio.sleep(900)
+        assert {step for steps in sim.work().values() for step in steps} <= {"fence"}
+        await reinstall_and_rebuild(sim)
 
     simulate(ONE, scenario)
 

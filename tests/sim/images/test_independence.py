@@ -11,7 +11,6 @@ from sealcluster.core.errors import TransientError
 from sealcluster.core.registry.kept_images import supplied_text
 from sealcluster.engine import Engine
 from sealcluster.phases.keep_images import KeepImages
-from sealcluster.status.backups import NO_BACKUP
 from sim.add_ons.common import SOON, having, simulate_with
 from sim.simulate import cluster, simulate
 from sim.updates.common import images, push, versions
@@ -205,7 +204,7 @@ def test_a_cluster_of_the_last_release_gets_its_copy_on_request_or_with_a_change
             assert {key[1] for key in set(sim.model.ledger.starts) - before} == {"fence", "keep-images"}
             await cut_off(sim)
             report = await sim.until(scenarios.ready, 600)
-            assert other_warnings(report.view) == (f"{NO_BACKUP}: set spec.etcd.automaticBackups to true",)
+            assert other_warnings(report.view) == ()
             assert (sim.images.requests, invariants.violations(sim)) == (0, [])
         finally:
             await sim.end()

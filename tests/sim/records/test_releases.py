@@ -50,10 +50,16 @@ def test_nothing_is_planned_on_a_cluster_of_an_earlier_release(directory):
         written.append("the identity of etcd's data, which that release did not record")
     if "images" not in stored:
         written.append("the digests of the images, which that release did not record")
-    # The files were written at the first Ready, which does not wait for the workers' first backups.
+    # Releases before 0.5.0 stored no backups on workers, and the files of later ones were written before the first.
     workers = [name for name, entry in stored["inventory"].items() if "node" in entry["roles"]]
-    backups = [f"{name}: store a backup" for name in workers if stored.get("backs_up")]
-    assert sorted(told(directory, scenario)) == ["management: save state"] * len(written) + backups, f"{written}, and nothing else"
+    backups = [f"{name}: store a backup" for name in workers]
+    announced = []
+    if workers and "generation" not in stored:
+        written.append("the first generation, which the hosts learn before anything is stored on one")
+        announced = [f"{name}: announce" for name in stored["inventory"] if name not in workers]
+    assert sorted(told(directory, scenario)) == announced + ["management: save state"] * len(written) + backups, (
+        f"{written}, and nothing else"
+    )
 
 
 def test_a_digest_that_is_another_one_would_be_found():

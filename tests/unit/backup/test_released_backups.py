@@ -58,7 +58,7 @@ async def test_the_last_release_opens_a_copy_and_keeps_the_new_fields_of_its_sta
     )
     with tarfile.open(fileobj=io.BytesIO(source.stdout)) as tar:
         extract(tar, tmp_path)
-    state = StateRecord("cluster-1", backs_up=True, refused_backups=("w1/file",))
+    state = StateRecord("cluster-1", refused_backups=("w1/file",))
     found = replace(records(), cluster={**records().cluster, "spec": cluster("m1", "w1").dump()}, state=state)
     async with AllBackups(trusted=False).sealed(found, SNAPSHOT, database(b"etcd")) as blocks:
         (tmp_path / "copy.age").write_bytes(b"".join([block async for block in blocks]))

@@ -4,17 +4,18 @@ import errno
 import os
 import shlex
 import shutil
-from dataclasses import replace
 
 import pyrage
 import pytest
 
 from sealcluster.backup.archive import open_backup
 from sealcluster.backup.user_keys import read_key_file
-from sealcluster.core.state import StateRecord
 from simulator.fake_store import content_of
+from simulator.model import foreign
 
 from .test_managers import MANAGERS, managed  # noqa: F401 - a fixture
+from .test_upgrade import state
+from .test_upgrade_standing import apply, manifest
 
 pytestmark = pytest.mark.scenarios
 
@@ -66,8 +67,9 @@ def test_the_file_and_its_key_outlast_the_control_plane_and_the_state_directory(
 def test_each_recipient_opens_the_file_also_of_a_cluster_without_automatic_backups(cli, file):
     cli.machines("a")
     assert cli.run().code == 0
-    record = cli.state / "default/state.json"
-    record.write_text(replace(StateRecord.loads(record.read_text()), backs_up=False).dumps())  # as 0.4.0 has left it
+    document = manifest(cli)
+    document["spec"].setdefault("etcd", {})["automaticBackups"] = False
+    assert apply(cli, document).code == 0
     keys = [pyrage.x25519.Identity.generate() for _ in range(2)]
     done = cli("backup", str(file), *(f"--recipient={key.to_public()} " for key in keys))
     assert (done.code, list(file.parent.iterdir())) == (0, [file]), done.err
@@ -82,6 +84,27 @@ def test_without_a_new_snapshot_the_newest_one_is_written_and_the_command_says_s
     done = cluster(f"backup '{file}'")
     assert (done.code, "no operator holds" in done.err, "no new snapshot could be taken" in done.err) == (3, True, True), done.err
     assert snapshot_in(file) == content_of(cluster.machines["a"].snapshots[0])
+
+
+def test_an_adopted_cluster_gets_the_copy_on_its_worker_back_after_the_loss_of_its_control_plane(cli, file):
+    machines = cli.machines("a", "b")
+    assert cli.run(nodes="10.0.0.12").code == 0
+    document, cluster_id = manifest(cli), state(cli).cluster_id
+
+    async def disown():
+        foreign.disown(cli.environment.model, cluster_id)
+
+    cli.environment.run(disown())
+    machines["b"].backups.clear()
+    shutil.rmtree(cli.state)
+    document["spec"].update(adopt=True, images=[], certificates={"extraSANs": ["10.103.97.2", "127.0.0.1", "apiserver.cluster.local"]})
+    assert apply(cli, document).code == 0
+    (in_directory,) = (cli.state / "default/backups").iterdir()
+    in_directory.write_bytes(b"damaged")
+    cli.environment.power_off(machines["a"])
+    done = cli("backup", str(file))
+    assert (done.code, "no new snapshot could be taken" in done.err) == (3, True), done.err
+    assert snapshot_in(file) == content_of(machines["a"].snapshots[0])
 
 
 def test_a_failure_leaves_no_file_and_replaces_none(cli, file, monkeypatch):

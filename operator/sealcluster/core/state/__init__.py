@@ -131,8 +131,6 @@ class StateRecord(Record):
     add-on would look changed."""
     ecdsa_keys: StoredIfSet[bool] = False
     """True if control-plane hosts may create P-256 keys (`rules.keys.certificates.creates_ecdsa_keys`). Recorded like `hardened`."""
-    backs_up: StoredIfSet[bool] = False
-    """True if `spec.etcd.automaticBackups` is true by default. Recorded like `hardened`."""
     adopted: bool = False
     """True if another tool has made the cluster. Recorded before the first host is claimed."""
     converted: bool = False

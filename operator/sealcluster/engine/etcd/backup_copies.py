@@ -82,7 +82,7 @@ async def _open(observer: Observer, copy: Copy, database: Path | None) -> Opened
     try:
         async with reading as blocks:
             opened = await observer.ports.backups.unseal(blocks, observer.pki, copy.backup.name, database)
-        _require_cluster(opened, cluster_id)
+        require_cluster(opened, cluster_id)
     except BaseException:
         if database is not None:
             database.unlink(missing_ok=True)  # noqa: ASYNC240 - it must also happen in a cancelled task
@@ -90,7 +90,7 @@ async def _open(observer: Observer, copy: Copy, database: Path | None) -> Opened
     return opened
 
 
-def _require_cluster(opened: Opened, cluster_id: str) -> None:
+def require_cluster(opened: Opened, cluster_id: str) -> None:
     """Raise BadBackup for a backup of another cluster. People may give two clusters the same keys."""
     if opened.manifest.cluster_id != cluster_id:
         raise BadBackup("it is of another cluster")

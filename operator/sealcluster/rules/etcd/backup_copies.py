@@ -49,8 +49,7 @@ class Copy:
 
 def keeps_copies(view: ClusterView) -> bool:
     """Return whether the cluster keeps backups on its workers and in the state directory."""
-    setting = view.spec.etcd.automatic_backups
-    return view.state.backs_up if setting is None else setting
+    return view.spec.etcd.automatic_backups is not False
 
 
 @reusable

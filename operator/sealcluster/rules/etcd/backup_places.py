@@ -178,11 +178,9 @@ def _kept_in(view: ClusterView, place: str) -> tuple[Backup, ...]:
 
     One that cannot be used stays until the place has a better one: other records than ours may open it.
     """
-    if view.spec.etcd.automatic_backups is False:
+    if not keeps_copies(view):
         return ()
     usable = usable_in(view, place)
-    if not keeps_copies(view):
-        return stored_copies(view)[place]
     if place != DIRECTORY and _has_moved(view, view.hosts[place]):
         return ()
     if not usable:

@@ -28,6 +28,7 @@ from sealcluster.rules.etcd.backup_copies import DIRECTORY, Copy, stored_copies,
 from sealcluster.rules.etcd.newest_backup import from_s3, is_newer, utc
 from sealcluster.rules.hosts.ownership import replaced
 from sealcluster.rules.joins.init_control_plane import init_digest
+from sealcluster.rules.keys.encryption import key_file_outside_backups
 from sealcluster.rules.names import running_job
 from sealcluster.rules.removal.host_removal import new_host_key
 
@@ -184,7 +185,7 @@ def has_backup(view: ClusterView) -> bool:
 def way_to_rebuild(view: ClusterView) -> str:
     """Return the next step towards a new control plane. It names only a backup that exists."""
     if view.adopted:
-        return "restore etcd with kubeadm and etcdutl, because an adopted cluster has no images to build a control plane from"
+        return _way_without_images(view)
     copy = _offered_copy(view)
     if copy is None:
         return from_s3(view) or _without_backup(view)
@@ -197,6 +198,18 @@ def way_to_rebuild(view: ClusterView) -> str:
         return f"{rebuild}: {command}"
     hosts = short_list([host.name for host in former_hosts(view)])
     return f"{_last_refusal(view)}{rebuild} and the data that {hosts} had, local volumes included: {command}"
+
+
+def _way_without_images(view: ClusterView) -> str:
+    """Return how an adopted cluster comes back. Only the records open its copies, so a command must hand one over first."""
+    way = "restore etcd with kubeadm and etcdutl, because an adopted cluster has no images to build a control plane from"
+    copy = _offered_copy(view)
+    if copy is None:
+        return way
+    is_outside = view.by_operator and not view.inside
+    command = f"kubectl seal backup FILE -c {view.name} -n {view.namespace}" if is_outside else f"sealcluster backup FILE -c {view.name}"
+    keys = f", but not {file}" if (file := key_file_outside_backups(view)) else ""
+    return f"{way}; this writes the snapshot of {utc(copy.backup.time)} and the CAs{keys} to a file that age opens: {command}"
 
 
 def _offered_copy(view: ClusterView) -> Copy | None:

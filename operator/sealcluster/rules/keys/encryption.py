@@ -55,6 +55,13 @@ def foreign_key_file(spec: SealClusterSpec, state: StateRecord) -> str:
     return StaticPod({}, volumes, {}).on_host(path_in_pod)
 
 
+def key_file_outside_backups(view: ClusterView) -> str:
+    """Return the API server's file of encryption keys if no backup has it, because it is the user's own. Else empty."""
+    path = str(view.spec.kubeadm.api_server_flags.get("encryption-provider-config", ""))
+    is_ours = path == ENCRYPTION_PATH and view.state.hardened
+    return "" if is_ours else foreign_key_file(view.spec, view.state) or path
+
+
 def key_file_to_copy(view: ClusterView, host: HostView) -> str | None:
     """Return the path of an adopted cluster's key file if a new control-plane host lacks the leader's keys.
 

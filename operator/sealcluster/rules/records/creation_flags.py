@@ -64,8 +64,6 @@ FLAGS = {
     "safeguards": Flag(recovered=lambda traces: traces.marked or traces.ran(SAFEGUARDS_JOB)),
     "protects_hosts": Flag(kept_by_rebuild=True, recovered=lambda traces: traces.marked),
     "keeps_images": Flag(kept_by_rebuild=True, recovered=lambda traces: traces.ran(KEEP_JOB)),
-    # Without a worker, nothing tells. The warning of a cluster without backups then names the field.
-    "backs_up": Flag(kept_by_rebuild=True, recovered=lambda traces: any(facts.backups for facts in traces.hosts)),
     "registry_tls": Flag(created=tls_stage, recovered=_recovered_tls),
     # Present keys stay as they are, and RSA suits every cluster.
     "ecdsa_keys": Flag(kept_by_rebuild=True, recovered=lambda _traces: False),

@@ -9,12 +9,13 @@ from sealcluster.core.plan import Problem
 from sealcluster.core.rotation.service_account_keys import with_successor, with_successor_signing
 from sealcluster.phases.backups import StoreBackups, copying_backups
 from sealcluster.pki.backup_key import backup_keys
+from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
 from sealcluster.rules.etcd.backup_copies import DIRECTORY, usable_copies
 from sealcluster.rules.etcd.backup_places import missing_copies, needless_copies, reserve_mib
 from sealcluster.rules.etcd.snapshots import KEYS_JOB
 from sealcluster.rules.records.generations import keys_digest
 from sealcluster.rules.rotation.all_keys import reason_to_keep_signing_key
-from sealcluster.status.backups import backup_warnings, newest_backup_stored
+from sealcluster.status.backups import backup_copies, backup_warnings, newest_backup_stored
 from tables import table
 from unit.core.situations import (
     COMMAND_LINE,
@@ -79,7 +80,7 @@ def failed_copy(names):
 
 def workers(count):
     names = " ".join(f"w{number}" for number in range(1, count + 1))
-    return [sized(3, count), having(pki=KEYS), state(backs_up=True), snapshots(CONTROL_PLANE, snapshot(100)), free(names, 80_000)]
+    return [sized(3, count), having(pki=KEYS), snapshots(CONTROL_PLANE, snapshot(100)), free(names, 80_000)]
 
 
 def keys_changed(pki=ACCEPTED):
@@ -89,7 +90,14 @@ def keys_changed(pki=ACCEPTED):
 NEW = workers(3)
 STORED = holding("w1 w2", 100, 99)
 OFF, ON = spec(etcd={"automaticBackups": False}), spec(etcd={"automaticBackups": True})
-EARLIER_RELEASE = state(backs_up=False)
+EARLIER_RELEASE = state(unknown={"backs_up": False})
+
+
+def encrypted_by(path):
+    flags = [{"name": "encryption-provider-config", "value": path}]
+    return spec(kubeadm={"cluster": {"apiVersion": "kubeadm.k8s.io/v1beta4", "apiServer": {"extraArgs": flags}}})
+
+
 KEYS_SNAPSHOT = ran("m1", KEYS_JOB, keys_digest(ACCEPTED))
 NO_SNAPSHOT = [failed(f"etcd-snapshots/{name}/take") for name in CONTROL_PLANE.split()]
 ON_M1 = [having(own_boot_id="here"), facts("m1", boot_id="here")]
@@ -101,8 +109,9 @@ ON_M1 = [having(own_boot_id="here"), facts("m1", boot_id="here")]
         "a new cluster": ([], ["w1", "w2"]),
         "a command": (in_directory(), [DIRECTORY, "w1", "w2"]),
         "no worker": ([workers(0), in_directory()], [DIRECTORY]),
-        "a cluster of an earlier release": (EARLIER_RELEASE, []),
-        "it is turned on there": ([EARLIER_RELEASE, ON], ["w1", "w2"]),
+        "a cluster of an earlier release": (EARLIER_RELEASE, ["w1", "w2"]),
+        "an adopted cluster": (state(adopted=True), ["w1", "w2"]),
+        "it is turned on": (ON, ["w1", "w2"]),
         "it is turned off": (OFF, []),
         "the records are in doubt": (RECORDS_IN_DOUBT, []),
         "there is no snapshot": (snapshots(CONTROL_PLANE), []),
@@ -146,7 +155,6 @@ SURPLUS = holding("w1", 100, 99, 98)
         "one of a retired key has none": (keys_changed(SIGNING), {}),
         "it has one": ([having(pki=SIGNING), facts("w1", backups=(copy(100, pki=SIGNING), copy(99)))], {"w1": [99]}),
         "it is turned off": ([holding("w1", 100), in_directory(100), OFF], {DIRECTORY: [100], "w1": [100]}),
-        "the field was only dropped": ([SURPLUS, EARLIER_RELEASE], {}),
         "the worker is in maintenance": ([SURPLUS, in_maintenance("w1")], {}),
         "the control plane is lost": ([SURPLUS, OFF, unreachable(CONTROL_PLANE)], {}),
         "it has no quorum": ([SURPLUS, no_quorum(CONTROL_PLANE)], {}),
@@ -247,9 +255,9 @@ OLD_SNAPSHOT = snapshots(CONTROL_PLANE, snapshot(100, 3600))
         "a command is about to store it": (in_directory(), None),
         "no command runs": ([in_directory(), OLD_SNAPSHOT], Says("sealcluster snapshots", "--take")),
         "it has failed": (failed_copy("w1 w2 w3"), Says("has failed", "kubectl seal snapshots")),
-        "a cluster of an earlier release": (EARLIER_RELEASE, Says("set spec.etcd.automaticBackups to true")),
-        "it has an S3 store": ([EARLIER_RELEASE, backup_store()], None),
-        "that never answered": ([EARLIER_RELEASE, backup_store(), having(backups=BackupView(problem=Problem("BackupFailed", "")))], Says()),
+        "it is turned off": (OFF, Says("set spec.etcd.automaticBackups to true")),
+        "it has an S3 store": ([workers(0), backup_store()], None),
+        "that never answered": ([workers(0), backup_store(), having(backups=BackupView(problem=Problem("BackupFailed", "")))], Says()),
         "no worker under an operator": (workers(0), Says("add a worker, or set spec.etcd.backup")),
         "no worker in a self-managed cluster": ([workers(0), INSIDE], Says("state directory", "--take")),
         "no worker under the command line": ([workers(0), in_directory(100)], None),
@@ -257,10 +265,9 @@ OLD_SNAPSHOT = snapshots(CONTROL_PLANE, snapshot(100, 3600))
         "no room": (free("w1 w2 w3", 14_000), Says("eviction threshold")),
         "no room for the next": ([holding("w1", 99), free("w1 w2 w3", 14_000)], Says("no longer renewed", "eviction threshold")),
         "an S3 store gets the next": ([holding("w1", 99), free("w1 w2 w3", 14_000), backup_store()], None),
-        "an edit has dropped the field": ([STORED, EARLIER_RELEASE], Says("no longer renewed", "automaticBackups")),
         "it was just turned off": ([STORED, OFF], None),
         "no worker answers": (unreachable("w1 w2 w3"), Says("in service")),
-        "the control plane is lost": ([EARLIER_RELEASE, unreachable(CONTROL_PLANE)], None),
+        "the control plane is lost": ([OFF, unreachable(CONTROL_PLANE)], None),
         "a copy was refused": ([STORED, refused("w1", 100)], Says(f"{copy(100).file} on w1 was refused")),
     },
 )
@@ -280,3 +287,18 @@ def test_the_warning(situation, warning):
 )
 def test_the_time_for_the_alert(situation, time):
     assert newest_backup_stored(cluster(NEW, situation)) == time
+
+
+@table(
+    "situation, lacking",
+    {
+        "the keys are ours": ([state(hardened=True), encrypted_by(ENCRYPTION_PATH)], ""),
+        "nothing is encrypted": (encrypted_by(""), ""),
+        "an adopted cluster has its own": ([state(adopted=True), encrypted_by("/etc/keys.yaml")], "/etc/keys.yaml"),
+        "a converted one has them at our path": ([state(hardened=False), encrypted_by(ENCRYPTION_PATH)], ENCRYPTION_PATH),
+        "the spec of a new one names others": ([state(hardened=True), encrypted_by("/etc/keys.yaml")], "/etc/keys.yaml"),
+    },
+)
+def test_copies_without_the_keys_of_their_secrets_are_not_called_backups(situation, lacking):
+    view = cluster(NEW, STORED, situation)
+    assert (backup_copies(view) is None, list(backup_warnings(view))) == (bool(lacking), [Says(f"keep {lacking} ")] if lacking else [])

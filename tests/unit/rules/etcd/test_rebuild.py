@@ -85,7 +85,8 @@ def refused(*times):
         "there is no copy": ([LOST, NO_COPIES], ("no backup is known",)),
         "its worker is silent": ([LOST, silent("w1")], ("bring w1 back",)),
         "only the S3 store has one": ([LOST, NO_COPIES, IN_S3], ("sealcluster recover s3://b/demo/3600-10",)),
-        "the cluster is adopted": ([LOST, s.ADOPTED], ("has no images",)),
+        "the cluster is adopted": ([LOST, s.ADOPTED], ("has no images", "snapshot of 1970-01-01T02:00:00Z", "backup FILE -c c")),
+        "it has no copy": ([LOST, s.ADOPTED, NO_COPIES], ("has no images",)),
     },
 )
 def test_the_next_step_towards_a_new_control_plane(changes, words):

@@ -3,7 +3,7 @@
 from dataclasses import fields
 
 from sealcluster.core import paths
-from sealcluster.core.facts import Backup, ManagedFile
+from sealcluster.core.facts import ManagedFile
 from sealcluster.core.ports import PKI
 from sealcluster.core.state import StateRecord
 from sealcluster.rules.records.creation_flags import FLAGS, Traces, with_flags_of_init, with_recovered_flags
@@ -11,7 +11,7 @@ from tables import table
 from unit.core.views import CLUSTER_ID, facts, journal, view
 
 MARKED = {"balanced", "redundant", "safeguards", "protects_hosts"}
-CREATED = {*MARKED, "keeps_images", "ecdsa_keys", "backs_up"}
+CREATED = {*MARKED, "keeps_images", "ecdsa_keys"}
 
 
 def turned_on(state):
@@ -50,7 +50,6 @@ def test_the_flags_of_an_attempt_of_kubeadm_init(recorded, encryption, flags):
         "a copy of the registry": (facts(journal=journal("registry-copy")), False, {"redundant"}),
         "a timer": (facts(journal=journal("safeguards")), False, {"safeguards"}),
         "an image cache": (facts(journal=journal("keep-images")), False, {"keeps_images"}),
-        "a backup": (facts(backups=(Backup("b", 1.0, 1, "v1.34.4", 1, 1.0),)), False, {"backs_up"}),
     },
 )
 def test_the_flags_that_hosts_show(second_host, encrypts, flags):
