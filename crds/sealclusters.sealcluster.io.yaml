@@ -860,10 +860,12 @@ spec:
                       additionalProperties:
                         maxLength: 63
                         type: string
+                        nullable: true
                       maxProperties: 64
                       type: object
                       description: 'Labels that a host must all have in spec.hosts to get the script, as in a nodeSelector.
                         Labels that only its Node has do not count. Default: all hosts.'
+                      nullable: true
                     script:
                       maxLength: 65536
                       type: string

@@ -11,6 +11,8 @@ from pydantic_core import CoreSchema
 
 VALIDATIONS = "x-kubernetes-validations"
 """Schema key that holds the CEL rules for the API server."""
+KEEPS_NULLS = "nullable"
+"""Schema key with which the API server keeps a null in a field and in its map, so that the operator can refuse it. It drops all other nulls."""
 
 
 @dataclass(frozen=True, slots=True)

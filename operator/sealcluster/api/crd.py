@@ -9,7 +9,7 @@ from typing import Any
 
 from pydantic import BaseModel
 
-from sealcluster.api.base import VALIDATIONS
+from sealcluster.api.base import KEEPS_NULLS, VALIDATIONS
 from sealcluster.api.cluster import KIND, SealCluster
 
 
@@ -23,7 +23,7 @@ def editor_schema() -> dict[str, Any]:
 
 def _json_schema(schema: Mapping[str, Any], *, nullable: bool = False) -> dict[str, Any]:
     """Converts a structural schema into a JSON schema. An optional field may be null, as an empty `labels:` in YAML is."""
-    plain = {keyword: value for keyword, value in schema.items() if not keyword.startswith("x-kubernetes-")}
+    plain = {keyword: value for keyword, value in schema.items() if not keyword.startswith(("x-kubernetes-", KEEPS_NULLS))}
     types = ["integer", "string"] if schema.get("x-kubernetes-int-or-string") else [schema["type"]]
     plain["type"] = [*types, "null"] if nullable else types
     if nullable and "enum" in schema:
@@ -50,6 +50,7 @@ _COPIED = {
     "minItems",
     "maxItems",
     "maxProperties",
+    KEEPS_NULLS,
     VALIDATIONS,
     "x-kubernetes-list-type",
     "x-kubernetes-list-map-keys",
@@ -102,6 +103,8 @@ class _Converter:
         for keyword, value in schema.items():
             self._keyword(result, keyword, value, path, schema.get("type"))
         self._default(result)
+        if result.get(KEEPS_NULLS) and "additionalProperties" in result:
+            result["additionalProperties"][KEEPS_NULLS] = True
         return result
 
     def _inline(self, schema: Mapping[str, Any], path: str) -> dict[str, Any]:

@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 from typing import Annotated, Any, ClassVar
 
-from pydantic import StringConstraints, model_validator
+from pydantic import Field, StringConstraints, model_validator
 
-from sealcluster.api.base import ApiModel, Rule
+from sealcluster.api.base import KEEPS_NULLS, ApiModel, Rule
 from sealcluster.api.hosts import Host
 from sealcluster.api.images import ConfigSource
 from sealcluster.api.scalars import DnsLabel, Duration, Env, Labels
@@ -26,7 +26,7 @@ class HostScript(ApiModel):
     name: DnsLabel
     """Name of the script. Under a new name, it runs again."""
 
-    host_selector: Labels | None = None
+    host_selector: Annotated[Labels | None, Field(json_schema_extra={KEEPS_NULLS: True})] = None
     """Labels that a host must all have in spec.hosts to get the script, as in a nodeSelector. Labels that only its Node has do not count.
     Default: all hosts."""
 

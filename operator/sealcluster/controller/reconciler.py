@@ -32,6 +32,7 @@ from sealcluster.controller.finalizer import Body
 from sealcluster.controller.logs import log_crash
 from sealcluster.controller.phase_durations import PhaseDurations
 from sealcluster.controller.reconciling.deletion import Deletion
+from sealcluster.controller.reconciling.last_applied import with_applied_selectors
 from sealcluster.controller.reconciling.resource import Resource
 from sealcluster.controller.reconciling.standby import StandBy
 from sealcluster.controller.reconciling.supervisor import Adapters, Supervisor
@@ -211,7 +212,8 @@ class Reconciler:
             await self._supervisor.leave_to_command_line(f"the command line has taken the cluster back, so nothing is done here; {remedy}")
             return
         try:
-            cluster = parse({**self.body, "status": {}})  # another release may have written values that this one does not know
+            # Another release may have written values into the status that this one does not know.
+            cluster = parse({**with_applied_selectors(self.body), "status": {}})
         except InvalidSealCluster as error:
             if meta.get("deletionTimestamp"):
                 await self._deletion.handle(None, error.errors)
