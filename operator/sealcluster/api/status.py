@@ -8,11 +8,11 @@ from collections.abc import Mapping
 from enum import StrEnum
 from typing import Annotated, Any
 
-from pydantic import ConfigDict, Field, StringConstraints, model_validator
+from pydantic import Field, StringConstraints, model_validator
 
-from sealcluster.api.base import ApiModel
 from sealcluster.api.roles import Role
 from sealcluster.api.scalars import MAX_HOSTS, unique_by
+from sealcluster.api.status_base import Count, Name, Short, StatusModel, Time
 
 MAX_PLAN_STEPS = 50
 """Steps of the plan in the status. `sealcluster plan` prints the whole plan."""
@@ -38,19 +38,6 @@ MAX_VERSION = 64
 MAX_ARCH = 16
 MAX_RETRY = 128
 """Characters of texts from images, hosts, Nodes and annotations. `sealcluster.status.builder` truncates longer ones."""
-
-Time = Annotated[str, StringConstraints(max_length=40), Field(json_schema_extra={"format": "date-time"})]
-"""Time in UTC as in RFC 3339, with whole seconds, such as 2026-01-31T12:00:00Z."""
-
-Name = Annotated[str, StringConstraints(max_length=253)]
-Short = Annotated[str, StringConstraints(max_length=256)]
-Count = Annotated[int, Field(ge=0, json_schema_extra={"format": "int64"})]
-
-
-class StatusModel(ApiModel):
-    """Base class of the models in the status. Unknown fields are ignored."""
-
-    model_config = ConfigDict(extra="ignore")
 
 
 class ConditionStatus(StrEnum):
