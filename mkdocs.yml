@@ -55,7 +55,7 @@ nav:
 - Operate:
   - Troubleshooting: troubleshooting.md
   - Scaling and maintenance: operations.md
-  - Shut down and start: shutdown.md
+  - Shut down or delete: shutdown.md
   - Several administrators, or CI: administrators.md
   - Upgrade Kubernetes and the OS: upgrades.md
   - Kubelet and control-plane settings: kubelet.md
@@ -70,7 +70,6 @@ nav:
   - Snapshots and backups: backups.md
   - Disaster recovery: disaster-recovery.md
   - Live page: ui.md
-  - Delete a cluster: delete.md
 - Reference:
   - CLI: cli.md
   - API: api.md
@@ -79,7 +78,6 @@ nav:
   - Metrics: metrics.md
   - Cluster images: images.md
   - Make a cluster image: making-images.md
-  - Image cache on the hosts: kept-images.md
   - Releases: releases.md
   - Upgrade SealCluster itself: upgrading.md
 - Design notes:
