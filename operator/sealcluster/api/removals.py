@@ -47,7 +47,7 @@ def is_large_removal(
     replaces_several = control_plane > 0 and control_plane + control_plane_removed > 1
     if replaces_several or len(after.control_plane()) < len(before.control_plane()):
         return True
-    if leaving and not _keeps_host_for_pods(before, after):
+    if leaving and not keeps_host_for_pods(before, after):
         return True
     workers = len(leaving) - control_plane
     if not workers:
@@ -56,7 +56,7 @@ def is_large_removal(
     return workers > 1 and 4 * workers > len(before.workers()) + workers_under_way
 
 
-def _keeps_host_for_pods(before: SealClusterSpec, after: SealClusterSpec) -> bool:
+def keeps_host_for_pods(before: SealClusterSpec, after: SealClusterSpec) -> bool:
     """Returns True if a host that the edit does not reset takes ordinary pods. A new one does not count, because it may never join."""
     present = {(host.name, host.is_control_plane) for host in before.hosts}
     return any(_takes_pods(host) for host in after.hosts if (host.name, host.is_control_plane) in present)

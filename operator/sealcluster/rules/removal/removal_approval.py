@@ -11,7 +11,15 @@ from sealcluster.api import APPROVE_REMOVAL_ANNOTATION, Host, RemovalApproval, R
 from sealcluster.api.conditions import Reason
 from sealcluster.api.field_errors import FieldError
 from sealcluster.api.remedies import ManagedBy
-from sealcluster.api.removals import departures, impossible_removals, is_large_removal, removal_approval, removal_period, strictest
+from sealcluster.api.removals import (
+    departures,
+    impossible_removals,
+    is_large_removal,
+    keeps_host_for_pods,
+    removal_approval,
+    removal_period,
+    strictest,
+)
 from sealcluster.core.digest import digest
 from sealcluster.core.plan import Problem
 from sealcluster.core.requests import unused_value, with_served
@@ -97,11 +105,13 @@ def _before(state: StateRecord, spec: SealClusterSpec) -> SealClusterSpec:
     accepted = accepted_spec(state)
     if accepted is None:  # another release has written the record
         return spec.model_copy(update={"hosts": tuple(map(_host_of, staying))})
-    hosts = [host for host in accepted.hosts if host.name in state.inventory]
-    if len(spec.control_plane()) < len(accepted.control_plane()):
-        # A host that was to be replaced is at stake again if its successor is dropped.
-        hosts += [_host_of(entry) for entry in staying if "control-plane" in entry.roles and accepted.host(entry.name) is None]
-    return accepted.model_copy(update={"hosts": tuple(hosts)})
+    before = accepted.model_copy(update={"hosts": tuple(host for host in accepted.hosts if host.name in state.inventory)})
+    # A host that an earlier edit has dropped is at stake again if this one drops those that were to do its work.
+    dropped = [_host_of(entry) for entry in staying if accepted.host(entry.name) is None]
+    drops_successor = len(spec.control_plane()) < len(accepted.control_plane())
+    drops_last_for_pods = keeps_host_for_pods(before, accepted) and not keeps_host_for_pods(before, spec)
+    again = [host for host in dropped if (drops_successor if host.is_control_plane else drops_last_for_pods)]
+    return before.model_copy(update={"hosts": (*before.hosts, *again)})
 
 
 def _host_of(entry: InventoryEntry) -> Host:

@@ -61,6 +61,7 @@ def lost(names):
 
 FOR_AN_HOUR = policy(None, "1h")
 ONLY_W1 = [unclaimed(f"w{number}") for number in range(2, 8)]
+W1_TO_LEAVE = [ONLY_W1[1:], removed("w1"), accepted]
 
 
 @table(
@@ -96,6 +97,10 @@ ONLY_W1 = [unclaimed(f"w{number}") for number in range(2, 8)]
         "the only worker is renamed": ([ONLY_W1, renamed("w1", "w9")], "w1"),
         "the only worker is lost": ([ONLY_W1, lost("w1"), removed("w1")], None),
         "the only other worker is lost": ([ONLY_W1[1:], lost("w2"), removed("w1 w2")], "w1 w2"),
+        "the last worker is lost while the other one has yet to leave": ([W1_TO_LEAVE, lost("w2"), removed("w2")], "w1 w2"),
+        "the same once that has begun": ([W1_TO_LEAVE, entry("w1", leaving=True), lost("w2"), removed("w2")], None),
+        "a third one stays": ([ONLY_W1[2:], removed("w1"), accepted, lost("w2"), removed("w2")], None),
+        "the removal of all workers was approved before": ([W1_TO_LEAVE, removed("w2"), accepted], None),
         "that was this very machine": ([reset("id-w1"), removed("w1")], None),
         "a second control-plane host within the period": ([reset(control_plane=True), renamed("m3", "m4")], "m3"),
     },
