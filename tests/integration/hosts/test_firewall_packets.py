@@ -197,3 +197,14 @@ def test_pods_work_with_the_users_own_zone_for_them(host, binding):
     host.open(replace(TUNNELLED, addresses=(NODE, OTHER_NODE), pod_subnet_ipv6=""))
     assert host.connects("pod", [(POD, NODE, KUBELET), (POD, FAR_POD, SSH)]) == [True, True]
     assert host.connects("vpn", [(PEER, ON_VPN, KUBELET), (SPOOFED, POD, SSH)]) == [False, False]
+
+
+@pytest.mark.parametrize("firewall", ["firewalld"])
+def test_settings_that_are_not_permanent_outlast_our_rules_and_their_removal(host):
+    ban = f'rule family="ipv4" source address="{PEER}" drop'
+    host.run(f"firewall-cmd -q --add-port=2222/tcp; firewall-cmd -q --remove-service=ssh; firewall-cmd -q --add-rich-rule='{ban}'")
+    before = host.run("firewall-cmd --zone=public --list-all")
+    host.open(TUNNELLED)
+    assert host.run("firewall-cmd --zone=public --list-all") == before
+    host.script(assemble({"R": "", "d": "/tmp/job"}, "base", "journal", "op", "firewall") + "\nremove_firewall_rules")
+    assert host.run("firewall-cmd --zone=public --list-all; firewall-cmd --get-ipsets").strip() == before.strip()

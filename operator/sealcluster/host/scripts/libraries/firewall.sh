@@ -1,5 +1,5 @@
 # Changes our rules in firewalld and ufw. The rules of other people stay as they are.
-# Uses: firewall_state firewall_interfaces firewall_guard
+# Uses: firewall_state firewall_interfaces firewall_guard firewalld_reload
 
 # ufw_rules <file>: makes the lines of the file, such as `allow from 10.0.0.1`, our rules. It adds before it deletes.
 ufw_rules() {
@@ -37,7 +37,7 @@ remove_firewall_rules() {
 		for file in "$firewalld_input" "$firewalld_forward" "$firewalld_zone" "$firewalld_ipset6" "$firewalld_ipset"; do
 			rm -f "$file" "$file.old"
 		done
-		! firewalld_on || firewall-cmd -q --reload || return 1
+		! firewalld_on || reload_firewalld || return 1
 	fi
 	remove_guard && [ -z "$(stored_rules)" ]
 }

@@ -96,8 +96,8 @@ zone() {
 	XML
 }
 
-# A reload drops new connections for a moment, and for good what others have not made permanent, in some versions also their
-# iptables rules. So only a new file causes one. $S/firewalld has text once firewalld has loaded all files.
+# A reload drops new connections for a moment, and in some versions for good the
+# iptables rules of others. So only a new file causes one. $S/firewalld has text once firewalld has loaded all files.
 open_firewalld() {
 	firewall-cmd --help | grep -q -e --get-policies ||
 		fail "opening firewalld: it is older than 0.9 and has no policies; update it, or set the variable manageFirewall to false" 69
@@ -115,7 +115,7 @@ open_firewalld() {
 	policy ANY '' | put_xml "$firewalld_forward" || return 1
 	if [ -n "$zoned" ] || [ -e "$firewalld_zone" ]; then zone | put_xml "$firewalld_zone" || return 1; fi
 	if [ ! -s "$S/firewalld" ] || ! update_firewalld; then
-		firewall-cmd -q --reload && firewall-cmd --info-policy=sealcluster >/dev/null && echo loaded >"$S/firewalld" || return 1
+		reload_firewalld && firewall-cmd --info-policy=sealcluster >/dev/null && echo loaded >"$S/firewalld" || return 1
 	fi
 	[ -n "$needs_guard" ] || remove_guard
 }
