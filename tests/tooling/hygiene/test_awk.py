@@ -28,6 +28,7 @@ INDIRECT = {
 ONLY_NAMED = {
     f"{PACKAGE}/core/images/needs.py": r"awk bash base64 .*",
     f"{PACKAGE}/rules/preflight/commands.py": r"g?awk",
+    "docs/design/testing.md": r"make test-gawk|sh\npython -m sshkit\.tool_sets gawk pytest \S+\n",
 }
 """Patterns of the strings that name the command or its package, and call nothing."""
 
