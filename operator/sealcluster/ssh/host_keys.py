@@ -9,6 +9,7 @@ Checking is always on: without known keys the list of trusted keys is empty, not
 from __future__ import annotations
 
 import shlex
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 import asyncssh
@@ -31,6 +32,7 @@ _CERTIFICATES = tuple(
 )
 _COMPARE = "this may be a man-in-the-middle attack, so compare the fingerprint on the host's console"
 _ADD_TO_FILES = "your ssh does not trust it either: compare it with `ssh-keygen -lf` on the host, then add it to your known_hosts"
+_PASS_KEY = "if it is right, pass the key with --known-hosts FILE"
 NO_FILES = UserKnownHosts()
 """For the operator, which has no user."""
 
@@ -62,15 +64,17 @@ class Trust:
         keys = _current(listed.keys, policy)
         if keys or (listed.authorities and not listed.keys):
             return cls(keys, listed.authorities, revoked, trust_on_first_use=False)
-        authorities = user.listed.authorities or user.without_port.authorities
+        authorities = tuple(key for key in user.authorities if all(key in each.authorities for each in user.demanding))
         if policy.pinned:
             recorded = _recorded(policy.pinned, host)
-            _refuse_contradiction(recorded, _current(user.listed.keys, policy), user, host)
+            _refuse_contradiction(recorded, policy, user, host)
             return cls((recorded,), listed.authorities + authorities, revoked, trust_on_first_use=False, alias=user.alias)
-        if listed.is_damaged or (user.listed.is_damaged and not user.listed.knows):
-            raise _damaged(host, "known_hosts" if listed.is_damaged else str(user.places[0][0]))
-        is_new = policy.trust_on_first_use and not (listed.knows or user.listed.knows or user.is_strict)
-        return cls(_current(user.listed.keys or user.without_port.keys, policy), authorities, revoked, is_new, user.alias, user)
+        damaged = [each for each in user.by_name if each.listed.is_damaged and not each.listed.knows]
+        if listed.is_damaged or damaged:
+            raise _damaged(host, "known_hosts" if listed.is_damaged else str(damaged[0].places[0][0]))
+        keys = tuple(key for key in _current(user.keys, policy) if not _refusing(user, key))
+        is_new = policy.trust_on_first_use and not listed.knows and user.allows_first_use
+        return cls(keys, authorities, revoked, is_new, user.alias, user)
 
     @property
     def known_hosts(self) -> tuple[list[asyncssh.SSHKey], list[asyncssh.SSHKey], list[asyncssh.SSHKey]]:
@@ -99,8 +103,11 @@ class Trust:
         expected, user = tuple(key.get_fingerprint() for key in self.keys), self.user
         if user is None and expected:
             return changed_key(host, line_of(presented), expected)
+        if user is not None and presented in user.keys and (refusing := _refusing(user, presented)):
+            return _disputed(host, presented, refusing)
         if user is not None and user.listed.keys:
-            return changed_key(host, line_of(presented), expected, _how_to_forget(user))
+            expected = tuple(key.get_fingerprint() for key in user.keys)
+            return changed_key(host, line_of(presented), expected, _how_to_forget(user.by_name))
         is_refused_by_ssh = user is not None and (user.is_strict or user.listed.knows)
         return unknown_key(host, presented.get_fingerprint(), _ADD_TO_FILES if is_refused_by_ssh else "")
 
@@ -132,20 +139,39 @@ def _recorded(line: str, host: str) -> asyncssh.SSHKey:
         ) from error
 
 
-def _refuse_contradiction(recorded: asyncssh.SSHKey, keys: Keys, user: UserKnownHosts, host: str) -> None:
-    """Raise TerminalError if `ssh` would refuse the recorded key. A key of another type may be of the same machine.
+def _refusing(user: UserKnownHosts, key: asyncssh.SSHKey) -> list[UserKnownHosts]:
+    """Return the names of the host under which `ssh` refuses this key."""
+    return [each for each in user.demanding if key not in each.keys]
+
+
+def _disputed(host: str, key: asyncssh.SSHKey, refusing: list[UserKnownHosts]) -> TerminalError:
+    """Return the error for a key that `ssh` trusts under only some names of the host."""
+    name = refusing[0].name
+    text = f"checking the host key of {host}: your known_hosts has {key.get_fingerprint()} for this host, but `ssh {name}` refuses it"
+    is_listed = any(each.places for each in refusing)
+    remedy = _how_to_forget(refusing) if is_listed else f"{_COMPARE}; {_PASS_KEY}, or list it where `ssh {name}` looks for it"
+    return TerminalError(text, reason=Reason.HOST_KEY_UNKNOWN, host=host, remedy=remedy)
+
+
+def _refuse_contradiction(recorded: asyncssh.SSHKey, policy: HostKeyPolicy, user: UserKnownHosts, host: str) -> None:
+    """Raise TerminalError if `ssh` would refuse the recorded key under some name. A key of another type may be of the same machine.
 
     This is no HostKeyMismatch, which would be taken for a sign of a reinstallation.
     """
-    others = [key.get_fingerprint() for key in keys if key.algorithm == recorded.algorithm]
-    if others and recorded not in keys:
-        text = f"checking the host key of {host}: {recorded.get_fingerprint()} is recorded, but your ssh expects {' or '.join(others)}"
-        raise TerminalError(text, reason=Reason.HOST_KEY_MISMATCH, host=host, remedy=_how_to_forget(user))
+
+    def rivals(name: UserKnownHosts) -> list[str]:
+        return [key.get_fingerprint() for key in _current(name.listed.keys, policy) if key.algorithm == recorded.algorithm]
+
+    if refusing := [each for each in _refusing(user, recorded) if rivals(each)]:
+        expected = " or ".join(rivals(refusing[0]))
+        text = f"checking the host key of {host}: {recorded.get_fingerprint()} is recorded, but your ssh expects {expected}"
+        raise TerminalError(text, reason=Reason.HOST_KEY_MISMATCH, host=host, remedy=_how_to_forget(refusing))
 
 
-def _how_to_forget(user: UserKnownHosts) -> str:
-    commands = " && ".join(shlex.join(("ssh-keygen", "-f", str(file), "-R", name)) for file, name in user.places)
-    return f"{_COMPARE}; if your known_hosts is outdated, remove the host from it: {commands}"
+def _how_to_forget(names: Iterable[UserKnownHosts]) -> str:
+    places = dict.fromkeys(place for each in names for place in each.places)
+    commands = " && ".join(shlex.join(("ssh-keygen", "-f", str(file), "-R", name)) for file, name in places)
+    return f"{_COMPARE}; {_PASS_KEY}; if your known_hosts is outdated, remove the host from it: {commands}"
 
 
 def _damaged(host: str, source: str) -> TerminalError:

@@ -30,7 +30,7 @@ Values = Mapping[str, Sequence[str]]
 _NOBODY = "sealcluster-no-user"
 _BUILT_IN_KEYS = {"~/.ssh/id_rsa", "~/.ssh/id_ecdsa", "~/.ssh/id_ed25519"}
 _USER_KNOWN_HOSTS = ("~/.ssh/known_hosts", "~/.ssh/known_hosts2")
-_OF_KEY_CHECKING = {"hostname", "hostkeyalias", "userknownhostsfile", "globalknownhostsfile", "stricthostkeychecking"}
+_OF_KEY_CHECKING = {"hostname", "hostkeyalias", "userknownhostsfile", "globalknownhostsfile", "stricthostkeychecking", "knownhostscommand"}
 _SETTING = re.compile(r"(?m)^[ \t]*(\w+)[ \t=]+(\S.*)")
 _WORD = re.compile(r'"([^"]+)"|(\S+)')
 _TOKEN = re.compile(r"%(.)")
@@ -62,7 +62,7 @@ class KeyChecking:
     alias: str = ""
     """The value of HostKeyAlias."""
     is_strict: bool = False
-    """True for `StrictHostKeyChecking yes`."""
+    """True for `StrictHostKeyChecking yes`, and for a `KnownHostsCommand`, which may know a key that the files lack."""
 
     @classmethod
     def by_default(cls, address: str) -> KeyChecking:
@@ -108,7 +108,8 @@ def key_checking(file: Path, name: str, user: str, port: int) -> KeyChecking:
     paths = (path for text in texts for path in re.split(r" (?=[/~])", text) if path != "none")
     of_account = f"^{re.escape(str(Path(_account().pw_dir, '.ssh')))}/"
     files = tuple(Path(_path(re.sub(of_account, "~/.ssh/", path), tokens)) for path in paths)
-    return KeyChecking(address, files, first.get("hostkeyalias", "").lower(), first.get("stricthostkeychecking") in ("true", "yes"))
+    is_strict = first.get("stricthostkeychecking") in ("true", "yes") or "knownhostscommand" in first
+    return KeyChecking(address, files, first.get("hostkeyalias", "").lower(), is_strict)
 
 
 def settings_in(file: Path, including: tuple[Path, ...] = ()) -> Iterator[tuple[str, list[str]]]:

@@ -2,7 +2,7 @@
 
 import asyncio
 import sys
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import asyncssh
@@ -187,7 +187,12 @@ async def test_each_type_of_key_can_be_listed_recorded_and_met_first(desk, kind)
 CP1 = "Host cp1\n  HostName localhost\n  Port {port}\n"
 CONFIGURATIONS = {
     "an alias is not looked up": (CP1, "cp1 {other}\n{here} {ed}", "trusted"),
-    "HostKeyAlias": (CP1 + "  HostKeyAlias one", "one {ed}\n{here} {other}", "trusted"),
+    "HostKeyAlias": (CP1 + "  HostKeyAlias one", "one {ed}", "trusted"),
+    "two names that agree": (CP1 + "  HostKeyAlias one", "one {ed}\n{here} {other}\n{here} {ed}", "trusted"),
+    "a CA for all beside HostKeyAlias": (CP1 + "  HostKeyAlias one", "one {ed}\n@cert-authority * {ca}", "trusted"),
+    "a pattern": ("Host c?*\n  HostName localhost\n  UserKnownHostsFile {home}/cp1.hosts", "", "refused"),
+    "a name within a pattern": ("Host cp1\n  HostKeyAlias one\nHost cp*\n  HostName localhost", "one {other}", "refused"),
+    "KnownHostsCommand": (CP1 + "  KnownHostsCommand /bin/cat {home}/cp1.hosts", "", "refused"),
     "HostKeyAlias and another key": (CP1 + "  HostKeyAlias one", "one {other}\n{here} {ed}", "refused"),
     "the port is an option": ("Host cp1\n  HostName localhost\n  HostKeyAlias one", "one {other}", "refused"),
     "UserKnownHostsFile": (CP1 + "  UserKnownHostsFile /dev/null {home}/%n.hosts", "", "refused"),
@@ -207,6 +212,35 @@ async def test_the_settings_of_the_alias_that_leads_to_an_address_count(desk, co
     for name in ("cp1.hosts", "my hosts"):
         (desk.home / name).write_text(desk.filled("{here} {other}"))
     await desk.compare(expected, "cp1")
+
+
+ONE, FORMER = CP1 + "  HostKeyAlias one\n", "Host former\n  HostName localhost\n  Port {port}\n  HostKeyAlias old\n"
+CONTRADICTIONS = {
+    "two aliases": (ONE + FORMER, "one {other}\nold {ed}", "cp1"),
+    "the address refuses": (ONE, "one {ed}\n{here} {other}", "localhost"),
+    "the alias refuses": (ONE, "one {other}\n{here} {ed}", "cp1"),
+    "an alias that needs the port refuses": ("Host cp1\n  HostName localhost\n  HostKeyAlias one", "one {other}\n{here} {ed}", "cp1"),
+}
+
+
+@pytest.mark.parametrize("policy", [TOFU, HostKeyPolicy(pinned=LINES["ed"])], ids=["new", "recorded"])
+@pytest.mark.parametrize(("config", "text", "refusing"), CONTRADICTIONS.values(), ids=CONTRADICTIONS)
+async def test_a_key_that_ssh_refuses_under_one_name_is_refused_until_the_outdated_line_is_gone(desk, config, text, refusing, policy):
+    await desk.serve()
+    desk.write(text, config)
+    assert not await desk.ssh_trusts(refusing, first_use=True)
+    error = await desk.refusal(policy)
+    assert "--known-hosts" in error.remedy
+    assert await desk.refusal(replace(policy, known_hosts=desk.filled("{here} {ed}"))) is None
+    assert (await run("sh", "-c", error.remedy.partition("from it: ")[2]))[0] == 0
+    assert await desk.refusal(HostKeyPolicy()) is None
+
+
+async def test_a_strict_name_must_know_the_key_itself(desk):
+    await desk.serve()
+    desk.write("{here} {ed}", ONE + "  StrictHostKeyChecking yes")
+    assert not await desk.ssh_trusts("cp1", first_use=False)
+    assert "`ssh cp1` refuses" in (await desk.refusal(TOFU)).message
 
 
 async def test_an_alias_is_found_through_its_pattern_and_a_certificate_names_its_host_key_alias(desk):

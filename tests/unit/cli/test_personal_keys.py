@@ -102,10 +102,23 @@ def test_a_pivot_needs_a_named_key_also_with_records_that_do_not_tell_its_origin
     assert is_refused(desk(*PIVOT))
     assert is_refused(desk("run", "--self-managed"))
     assert keys_inside(desk) == set()
+    (desk.folder / ".ssh/id_ed25519").write_text("the same key, with a passphrase\n")
+    assert is_refused(desk(*PIVOT))
     succeeds(desk("retry", *desk.key))
     forget_origins(desk)
+    assert is_refused(desk(*PIVOT))
+    succeeds(desk("retry", *desk.key))
     succeeds(desk(*PIVOT))
     assert keys_inside(desk) == {FOR_CLUSTER}
+
+
+def test_a_stored_key_of_unknown_origin_is_refused_wherever_ssh_found_it(desk):
+    (desk.folder / ".ssh/id_ed25519").rename(desk.folder / ".ssh/key-root")
+    (desk.folder / ".ssh/config").write_text("Host 10.0.0.11\n  User root\n  IdentityFile ~/.ssh/key-%r\n")
+    succeeds(desk(*RUN))
+    forget_origins(desk)
+    assert is_refused(desk(*PIVOT))
+    assert keys_inside(desk) == set()
 
 
 def test_a_personal_key_that_the_user_has_named_may_enter_and_stays_usable(desk, own):
@@ -125,3 +138,35 @@ def test_the_operator_inside_sends_no_credentials_to_a_new_host_that_ssh_refuses
     assert (done.code != 0, "checking the host key" in done.err, machine.login.offered_to) == (True, True, set())
     known.unlink()
     succeeds(desk("run", "--nodes", "10.0.0.12"))
+
+
+def test_the_operator_inside_trusts_no_new_host_on_first_use_if_ssh_would_not(desk, own):
+    succeeds(desk(*RUN, "--self-managed", *desk.key))
+    machine, known, config = own.model.machine("b"), desk.folder / ".ssh/known_hosts", desk.folder / ".ssh/config"
+    line, other = f"10.0.0.12 {machine.host_key}\n", own.model.machine("a").host_key
+    strict, alias = "Host *\n  StrictHostKeyChecking yes\n", "Host b\n  HostName 10.0.0.12\n  HostKeyAlias b\n"
+    for settings, lines in ((strict, ""), ("", "10.0.0.12 ssh-ed25519 cut\n"), (alias, f"{line}b {other}\n")):
+        config.write_text(settings)
+        known.write_text(lines)
+        done = desk("run", "--nodes", "10.0.0.12")
+        assert (done.code != 0, "10.0.0.12" in done.err, machine.login.offered_to) == (True, True, set())
+    config.write_text(strict)
+    known.write_text(line)
+    succeeds(desk("run", "--nodes", "10.0.0.12"))
+
+
+def test_a_pivot_leaves_no_host_that_ssh_knows_to_first_use(desk):
+    succeeds(desk(*RUN, *desk.key))
+    machine, known = desk.environment.model.machine("b"), desk.folder / ".ssh/known_hosts"
+    assert desk("run", "--nodes", "10.0.0.13", "--timeout", "20s").code != 0
+    known.write_text(f"10.0.0.13 {machine.host_key}\n")
+    done = desk(*PIVOT)
+    assert (done.code != 0, "--known-hosts" in done.err, keys_inside(desk)) == (True, True, set())
+    desk("retry", "--known-hosts", str(known), "--timeout", "20s")
+    succeeds(desk(*PIVOT))
+
+
+def test_only_a_key_that_ssh_does_not_know_is_reported_as_a_first_use(desk):
+    (desk.folder / ".ssh/known_hosts").write_text(f"10.0.0.11 {desk.environment.model.machine('a').host_key}\n")
+    said = desk(*RUN, "--nodes", "10.0.0.12").err
+    assert ("10.0.0.11 on first use" in said, "10.0.0.12 on first use" in said) == (False, True)

@@ -12,9 +12,9 @@ from sealcluster.api.ssh import jump_hosts
 from sealcluster.cli.context import Context, show
 from sealcluster.cli.environment import selected_namespace
 from sealcluster.cli.errors import print_message
-from sealcluster.cli.input.personal_keys import refuse_personal_keys
 from sealcluster.cli.options import ManagementOptions
 from sealcluster.cli.output.columns import columns
+from sealcluster.cli.self_managed.new_host_keys import refuse_first_use
 from sealcluster.cli.state import handover
 from sealcluster.cli.state.handover import Destination
 from sealcluster.cli.state.records import Records, to_manifest
@@ -38,7 +38,9 @@ def hand_over(context: Context, records: Records, cluster: SealCluster, manageme
     state, _ = context.environment.run(records.management.load_state())
     refuse_pivot(cluster, state, str(records.directory / "cluster.yaml"), is_taken_back=handover.leaves_keys(records.directory, state))
     if handover.load(records.directory) is None:  # else the keys may be there already
-        refuse_personal_keys(cluster, records.texts())
+        assert state is not None
+        refuse_unnamed_keys(cluster, records.texts(), is_first=True)
+        refuse_first_use(cluster.spec, state, records.texts())
 
     async def work() -> tuple[Destination, tuple[Piece, ...]]:
         async with context.environment.management_client(management.kubeconfig, management.context) as client:

@@ -10,6 +10,7 @@ from sealcluster.api import HostKeyPolicy
 from sealcluster.api.conditions import ConditionType
 from sealcluster.api.ssh import effective_ssh
 from sealcluster.cli.input.pod_network import missing_network
+from sealcluster.cli.input.ssh_servers import way_to
 from sealcluster.cli.output.preflight_warnings import PreflightWarnings
 from sealcluster.cli.output.status_tree import StatusView
 from sealcluster.core.host_view import HostView
@@ -208,4 +209,8 @@ def _trusted_on_first_use(report: Report, host: HostView) -> bool:
     if host.spec is None:
         return False
     keys = effective_ssh(report.view.spec.ssh, host.spec.ssh, host.spec.port).host_keys
-    return keys.policy is HostKeyPolicy.TRUST_ON_FIRST_USE and keys.known_hosts_secret_ref is None
+    if keys.policy is not HostKeyPolicy.TRUST_ON_FIRST_USE or keys.known_hosts_secret_ref is not None:
+        return False
+    *_, server = way_to(report.view.spec, host.spec)
+    user = server.known_to_user()
+    return user.allows_first_use and fingerprint(host.host_key or "") not in (key.get_fingerprint() for key in user.keys)

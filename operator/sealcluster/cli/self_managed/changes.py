@@ -14,7 +14,7 @@ from sealcluster.cli.management_plane.pivot import for_operator, texts_for_opera
 from sealcluster.cli.managers.operator import retry_annotation, with_lost
 from sealcluster.cli.options import WaitOptions
 from sealcluster.cli.self_managed.access import OwnCluster, own_cluster
-from sealcluster.cli.self_managed.new_host_keys import with_new_host_keys
+from sealcluster.cli.self_managed.new_host_keys import refuse_first_use, with_new_host_keys
 from sealcluster.cli.session import desired_of, holder_identity
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TransientError
@@ -36,6 +36,7 @@ def change(context: Context, records: Records, request: Request, wait: WaitOptio
     """Gives the operator the requested SealCluster and its Secrets. Returns the annotation by which its answer is recognised."""
     if (state := context.environment.run(records.management.load_state())[0]) is not None:
         request = with_new_host_keys(records, state, request)
+        refuse_first_use(request.cluster.spec, state, {**records.texts(), **request.referenced})
     before, desired = records.require_applied(), request.cluster
     annotations: dict[str, str | None] = dict(desired.metadata.annotations)
     labels: dict[str, str | None] = dict(desired.metadata.labels)

@@ -209,21 +209,26 @@ def _refuse_agent_alone(cluster: str, data: Mapping[str, str]) -> None:
         raise TerminalError(text, reason=Reason.SECRET_MISSING, remedy=_how_to_give_key(cluster))
 
 
-def refuse_unnamed_keys(cluster: SealCluster, texts: Texts, of_ssh: Collection[str] = ()) -> None:
+def refuse_unnamed_keys(cluster: SealCluster, texts: Texts, *, is_first: bool = False) -> None:
     """Raise TerminalError if a Secret of the spec has a private key that the user has not named.
 
-    `of_ssh`: the keys that `ssh` finds by itself. They tell a personal key in a Secret that has no note of its origin.
+    `is_first`: no operator has these Secrets yet. Then a key without a note of its origin is refused too: it may be a personal one.
     """
     common = cluster.spec.ssh.credentials_secret_ref
     for place in cluster.spec.referenced_objects():
         data, name = texts.get(place, {}), place[1]
         origin = origin_of(data)
-        if origin is KeyOrigin.FOUND or (origin is None and data.get("ssh-privatekey") in of_ssh):
+        is_unknown = is_first and origin is None and bool(data.get("ssh-privatekey"))
+        if origin is KeyOrigin.FOUND or is_unknown:
+            key = "a key that may be your personal one" if is_unknown else "a key of your ~/.ssh"
             text = (
-                f"handing over {cluster.name}: Secret {name} would bring a key of your ~/.ssh into a cluster, "
+                f"handing over {cluster.name}: Secret {name} would bring {key} into a cluster, "
                 "where its administrators and its backups would have it, and you have not named that key"
             )
-            remedy = _how_to_name_key(cluster.name, "" if common is not None and common.name == name else name)
+            is_common = common is not None and common.name == name
+            remedy = _how_to_name_key(cluster.name, "" if is_common else name)
+            again = "pass it with --key, or apply a manifest with that Secret" if is_common else "apply a manifest with that Secret"
+            remedy = f"if the key was made for this cluster, {again}; otherwise {remedy}" if is_unknown else remedy
             raise TerminalError(text, reason=Reason.SECRET_MISSING, remedy=remedy)
 
 
