@@ -30,7 +30,15 @@ Values = Mapping[str, Sequence[str]]
 _NOBODY = "sealcluster-no-user"
 _BUILT_IN_KEYS = {"~/.ssh/id_rsa", "~/.ssh/id_ecdsa", "~/.ssh/id_ed25519"}
 _USER_KNOWN_HOSTS = ("~/.ssh/known_hosts", "~/.ssh/known_hosts2")
-_OF_KEY_CHECKING = {"hostname", "hostkeyalias", "userknownhostsfile", "globalknownhostsfile", "stricthostkeychecking", "knownhostscommand"}
+_OF_KEY_CHECKING = {
+    "hostname",
+    "hostkeyalias",
+    "userknownhostsfile",
+    "globalknownhostsfile",
+    "stricthostkeychecking",
+    "knownhostscommand",
+    "revokedhostkeys",
+}
 _SETTING = re.compile(r"(?m)^[ \t]*(\w+)[ \t=]+(\S.*)")
 _WORD = re.compile(r'"([^"]+)"|(\S+)')
 _TOKEN = re.compile(r"%(.)")
@@ -63,6 +71,8 @@ class KeyChecking:
     """The value of HostKeyAlias."""
     is_strict: bool = False
     """True for `StrictHostKeyChecking yes`, and for a `KnownHostsCommand`, which may know a key that the files lack."""
+    revoked: Path | None = None
+    """The file of RevokedHostKeys."""
 
     @classmethod
     def by_default(cls, address: str) -> KeyChecking:
@@ -109,7 +119,8 @@ def key_checking(file: Path, name: str, user: str, port: int) -> KeyChecking:
     of_account = f"^{re.escape(str(Path(_account().pw_dir, '.ssh')))}/"
     files = tuple(Path(_path(re.sub(of_account, "~/.ssh/", path), tokens)) for path in paths)
     is_strict = first.get("stricthostkeychecking") in ("true", "yes") or "knownhostscommand" in first
-    return KeyChecking(address, files, first.get("hostkeyalias", "").lower(), is_strict)
+    revoked = Path(_path(first["revokedhostkeys"], tokens)) if "revokedhostkeys" in first else None
+    return KeyChecking(address, files, first.get("hostkeyalias", "").lower(), is_strict, revoked)
 
 
 def settings_in(file: Path, including: tuple[Path, ...] = ()) -> Iterator[tuple[str, list[str]]]:

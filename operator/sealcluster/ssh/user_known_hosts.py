@@ -132,7 +132,11 @@ def _read(name: str, way: KeyChecking, port: int) -> UserKnownHosts:
             without_port |= known_hosts.listed(text, listed_as, 22)
         if found.knows or found.is_damaged:
             places.append((file, known_hosts.name_of(listed_as, own_port)))
-    return UserKnownHosts(listed, without_port, way.alias, way.is_strict, tuple(places), name)
+    revoked = _text(way.revoked) if way.revoked else ""
+    is_binary = revoked.startswith("SSHKRL")  # we cannot read it, and it may have any unknown key
+    if not is_binary:
+        listed |= known_hosts.listed("".join(f"{known_hosts.REVOKED} * {line}\n" for line in revoked.splitlines()), listed_as, own_port)
+    return UserKnownHosts(listed, without_port, way.alias, way.is_strict or is_binary, tuple(places), name)
 
 
 def _text(file: Path) -> str:

@@ -236,6 +236,22 @@ async def test_a_key_that_ssh_refuses_under_one_name_is_refused_until_the_outdat
     assert await desk.refusal(HostKeyPolicy()) is None
 
 
+@pytest.mark.parametrize(("revoked", "expected"), [("ed", "refused"), ("other", "trusted")])
+async def test_a_key_in_revoked_host_keys_is_refused(desk, revoked, expected):
+    await desk.serve()
+    desk.write("{here} {ed}", "RevokedHostKeys {home}/revoked")
+    (desk.home / "revoked").write_text(f"# stolen\n{LINES[revoked]} a comment\n")
+    await desk.compare(expected)
+
+
+async def test_no_key_is_trusted_on_first_use_beside_a_binary_revocation_list(desk):
+    await desk.serve()
+    desk.write("", "RevokedHostKeys {home}/revoked")
+    (desk.home / "key.pub").write_text(desk.filled("{ed}"))
+    await run("ssh-keygen", "-k", "-f", desk.home / "revoked", desk.home / "key.pub")
+    await desk.compare("refused")
+
+
 async def test_a_strict_name_must_know_the_key_itself(desk):
     await desk.serve()
     desk.write("{here} {ed}", ONE + "  StrictHostKeyChecking yes")

@@ -170,3 +170,10 @@ def test_only_a_key_that_ssh_does_not_know_is_reported_as_a_first_use(desk):
     (desk.folder / ".ssh/known_hosts").write_text(f"10.0.0.11 {desk.environment.model.machine('a').host_key}\n")
     said = desk(*RUN, "--nodes", "10.0.0.12").err
     assert ("10.0.0.11 on first use" in said, "10.0.0.12 on first use" in said) == (False, True)
+
+
+def test_a_handover_leaves_no_silent_host_that_ssh_knows_to_first_use(desk, own):
+    succeeds(desk(*RUN, *desk.key))
+    (desk.folder / ".ssh/known_hosts").write_text(f"10.0.0.13 {own.model.machine('b').host_key}\n")
+    done = desk("run", "--nodes", "10.0.0.13", "--self-managed", "--timeout", "5m")
+    assert (done.code != 0, "would accept any" in done.err, keys_inside(desk)) == (True, True, set()), done.err

@@ -16,6 +16,7 @@ from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.request import Request
 from sealcluster.cli.management_plane import pivot
 from sealcluster.cli.self_managed.access import OwnCluster, own_cluster
+from sealcluster.cli.self_managed.new_host_keys import refuse_first_use
 from sealcluster.cli.session import TimedOut, holder_identity
 from sealcluster.cli.state import handover
 from sealcluster.cli.state.handover import Destination
@@ -220,6 +221,7 @@ def hand_over(context: Context, records: Records) -> None:
             if handover.load(records.directory) is None:
                 result, inside = await _compare(own)
                 rules.refuse_handover(own.cluster, result, records.texts())
+                refuse_first_use(own.cluster.spec, result.state, records.texts())
                 assert inside is not None
                 # An operator that has not noticed yet would write its record over one with a lower fencing number.
                 fence = max(own.state.fence, inside.found.state.fence if inside.found.state else 0) + TAKEOVERS
