@@ -26,7 +26,8 @@ def host_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
         for field, address in _addresses(host):
             for name, subnet in () if field == "address" and host.by_name else subnets:
                 if ipaddress.ip_address(address) in subnet:
-                    yield FieldError(f"{path}.{field}", f"{address} of host {host.name} lies inside {name}: choose another network")
+                    remedy = "give the host another address or, if the cluster is new, choose another network"
+                    yield FieldError(f"{path}.{field}", f"{address} of host {host.name} lies inside {name}: {remedy}")
             if address == spec.endpoint.address:
                 yield FieldError("spec.endpoint.address", f"{address} is the address of host {host.name}: choose an unused address")
             if vip_is_ours and address == spec.endpoint.vip:
