@@ -44,8 +44,8 @@ def basic(login: str) -> str:
 
 @contextmanager
 def _tunnel(machine: Machine, port: int) -> Iterator[socket.socket]:
-    """Connects to a port of the machine's loopback through its SSH server."""
-    command = ["ssh", *machine.ssh_options, "-W", f"127.0.0.1:{port}", machine.address]
+    """Connects to a port of the machine's loopback through a shell there, because a hardened SSH server forwards no port."""
+    command = ["ssh", *machine.ssh_options, machine.address, f"bash -c 'exec 3<>/dev/tcp/127.0.0.1/{port}; cat <&3 & cat >&3; kill $!'"]
     ours, theirs = socket.socketpair()
     with theirs:
         process = subprocess.Popen(command, stdin=theirs, stdout=theirs, env=os.environ | ssh_environment(machine.layout, machine.record))

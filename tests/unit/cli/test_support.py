@@ -106,6 +106,7 @@ def test_no_canary_that_programs_quote_is_on_the_terminal_in_the_records_or_in_t
     monkeypatch.setattr(helm, "_rendered", refuse)
     for machine in cli.machines("m1", "w1").values():
         machine.login.password = echoes.WORDS["password"]
+        machine.change_host_key()  # the spec has a known_hosts, which is matched with real keys
     add_ons.push(cli.environment)
     cli.environment.images.failing = 1
     document = yaml.safe_load(cli("gen", ROOTFS, CNI, "--masters", "10.0.0.11").out) | {

@@ -346,9 +346,9 @@ def test_apply_also_names_a_host_that_was_never_set_up(cli, read):
 
 @pytest.fixture
 def without_worker(cli):
-    """Creates a cluster with a worker. Returns the worker, and the arguments of an `apply` that removes it."""
-    worker = cli.machines("a", "b")["b"]
-    assert cli.run(nodes="10.0.0.12").code == 0
+    """Creates a cluster with two workers. Returns one, and the arguments of an `apply` that removes it, which is no large removal."""
+    worker = cli.machines("a", "b", "c")["b"]
+    assert cli.run(nodes="10.0.0.12,10.0.0.13").code == 0
     manifest = yaml.safe_load((cli.state / "default/cluster.yaml").read_text())
     del manifest["spec"]["hosts"][1]
     (cli.folder / "less.yaml").write_text(yaml.safe_dump(manifest))
@@ -376,4 +376,4 @@ def test_apply_asks_on_a_terminal(cli, without_worker, monkeypatch, more, answer
     done = cli(*words, *more, stdin=answer)
     assert ("Remove 1 host?" in done.err) == (not more)
     assert (done.code, worker.owner is None) == (0 if removed else 2, removed)
-    assert len(Records(cli.state, "default").last_applied().spec.hosts) == (1 if removed else 2)
+    assert len(Records(cli.state, "default").last_applied().spec.hosts) == (2 if removed else 3)
