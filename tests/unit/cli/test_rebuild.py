@@ -21,7 +21,9 @@ def reinstall(cli, machine):
 
 def printed_command(cli):
     text = " ".join(cli("status").out.split())
-    found = re.search(r"from the backup of \S+Z[^,]*, which discards all writes.*?: sealcluster (retry \S+ --acknowledge-lost [^\s;]+)", text)
+    found = re.search(
+        r"from the backup of \S+Z[^,]*, which discards all writes.*?: sealcluster (retry \S+ --acknowledge-lost [^\s;]+)", text
+    )
     assert found is not None, text
     return shlex.split(found[1])
 
