@@ -1,6 +1,7 @@
 """Each destructive operation deletes the same things in the simulator's model as its script does on a host."""
 
 import asyncio
+import hashlib
 from dataclasses import replace
 
 import pytest
@@ -97,7 +98,8 @@ def test_every_destructive_operation_has_a_case():
 
 @pytest.mark.parametrize("name", FATES)
 async def test_the_same_files_go(cleanable, name):
-    op, part, backup = DESTRUCTIVE[name], blob(cleanable, b"the only part"), DESTRUCTIVE["recover"].snapshot
+    part, backup = blob(cleanable, b"the only part"), hashlib.sha256(b"a backup").hexdigest()
+    op = replace(DESTRUCTIVE[name], snapshot=backup) if name == "recover" else DESTRUCTIVE[name]
 
     async def simulated(bench):
         machine = bench.machines[1]

@@ -40,6 +40,7 @@ nodeRegistration: {name: NAME}
 localAPIEndpoint: {advertiseAddress: ADDRESS}
 ---
 kind: ClusterConfiguration
+networking: {podSubnet: 10.72.0.0/13, serviceSubnet: 10.96.0.0/16}
 kubernetesVersion: v1.34.4
 controlPlaneEndpoint: api.example:6443
 """
