@@ -12,6 +12,7 @@ from labkit.fleet import FLEET, copy_of_the_example, document, one_host_repeated
 from labkit.tools import SHELLCHECK
 from sealab.gobuild import binary
 from sealcluster.api import parse
+from sealcluster.api.removals import removal_approval
 from tooling.docs.test_shown_yaml import check_sealcluster
 from unit.cli.test_image import upstream  # noqa: F401 - pytest finds the fixture here
 
@@ -78,7 +79,7 @@ def test_each_overlay_is_a_valid_cluster_that_guards_its_hosts(run, overlay, hos
     assert cluster.name == overlay
     assert cluster.metadata.labels == {"env": overlay, "sealcluster.io/argocd": "true"}
     assert [host.name for host in cluster.spec.hosts] == hosts
-    assert cluster.spec.rollout.removal_approval == "Large"
+    assert removal_approval(cluster.spec) == "Large"
 
 
 def test_the_check_passes_on_a_label_for_one_host(repository, run):
