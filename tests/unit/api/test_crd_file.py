@@ -32,8 +32,9 @@ FORBIDDEN = {
     "prefixItems",
     "uniqueItems",
     "title",
-    "nullable",
 }
+KEEP_NULLS = (".spec.hostScripts[].hostSelector", ".spec.hostScripts[].hostSelector.*")
+"""Without its null, such a selector would select more hosts. Everywhere else, a null means that the field is absent."""
 NESTED = ("properties", "items", "additionalProperties")
 
 
@@ -76,6 +77,7 @@ def test_check_notices_a_difference(tmp_path: Path, monkeypatch: pytest.MonkeyPa
 def test_node_is_structural_and_bounded(path: str) -> None:
     node = NODES[path]
     assert not FORBIDDEN & node.keys()
+    assert node.get("nullable") == (True if path in KEEP_NULLS else None)
     assert "anyOf" not in node
     assert "type" in node or node.get("x-kubernetes-int-or-string")
     assert not isinstance(node.get("exclusiveMinimum"), int)
