@@ -15,6 +15,8 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
+from multiprocessing import get_context
+from pathlib import Path
 
 from simulator import adopted_clusters, dead_hosts, random_scenario, scenarios, specs
 from simulator.day_two import batch
@@ -22,6 +24,7 @@ from simulator.day_two.drawing import drawn
 from simulator.day_two.runner import by_cluster
 from simulator.day_two.scenario import scenarios_in
 from simulator.model.images import FAR, NEWER
+from simulator.recording import RECORDER
 from simulator.scenarios import Scenario, sweep
 from simulator.twin import runner as twin_runner
 from simulator.twin import scenario as twin_scenario
@@ -34,6 +37,7 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument("--runs", type=int, default=1, help="number of scenarios, one per seed")
     parser.add_argument("--jobs", type=int, default=1, help="number of processes")
     parser.add_argument("--trace", action="store_true", help="print the trace of every failed scenario, and of a single one")
+    parser.add_argument("--record", type=Path, metavar="DIR", help="write every pass of the engine to a file per scenario in DIR")
     parser.add_argument("--upgrade", action="store_true", help="the faults hit the upgrade of a finished cluster")
     parser.add_argument("--secrets", action="store_true", help="the spec has every kind of Secret, and whatever fails quotes them")
     parser.add_argument("--day-two", action="store_true", help="overlapping operations on a running cluster instead of faults")
@@ -55,6 +59,9 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument("--workers", type=int, default=2)
     parser.add_argument("--every", type=int, default=1, help="crash only at every n-th effect")
     options = parser.parse_args(arguments)
+    if options.record and options.crash:
+        parser.error("--record does not work with --crash: leave one of them out")
+    RECORDER.directory = options.record
     if not options.trace:
         logging.disable(logging.CRITICAL)
     if options.crash:
@@ -146,11 +153,17 @@ def _outcomes(options: argparse.Namespace) -> Iterator[tuple[scenarios.Outcome, 
     run = partial(random_scenario.run, upgrade=options.upgrade, secrets=options.secrets)
     run = adopted_clusters.run if options.adopted else run
     run = dead_hosts.run if options.dead_hosts else run
+    run = partial(_recorded, run)
     if options.jobs == 1:
         yield from map(run, seeds)
         return
-    with ProcessPoolExecutor(options.jobs, initializer=logging.disable, initargs=(logging.CRITICAL,)) as pool:
+    with ProcessPoolExecutor(options.jobs, get_context("fork"), initializer=logging.disable, initargs=(logging.CRITICAL,)) as pool:
         yield from pool.map(run, seeds, chunksize=4)
+
+
+def _recorded(run: Callable[[int], tuple[scenarios.Outcome, Counter[str]]], seed: int) -> tuple[scenarios.Outcome, Counter[str]]:
+    RECORDER.begin(seed)
+    return run(seed)
 
 
 if __name__ == "__main__":

@@ -31,6 +31,7 @@ from simulator.model.kube import CONTROL_PLANE_TAINT
 from simulator.model.machine import Machine
 from simulator.model.model import Model
 from simulator.model.workload import ModelWorkloads
+from simulator.recording import RECORDER
 from simulator.usable_nodes import UsableNodes
 
 RESTART = 5.0
@@ -184,6 +185,7 @@ class Simulation:
 
         def listen(report: Report) -> None:
             effects.alive()
+            RECORDER.note(report)
             waits.check(report)
             self._follow_drains(report)
             self._usable_nodes.report(report)

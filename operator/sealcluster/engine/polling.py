@@ -133,7 +133,7 @@ class Polling:
             return self.pace.until_health_check(monotonic())
         if view.spec.paused:
             return RESYNC
-        watching = bool(self.scheduler.blocked or self.observer.applications.is_awaited or _watched(view, plans))
+        watching = bool(self.scheduler.blocked or self.observer.applications.is_awaited or watched_hosts(view, plans))
         busy = not self.scheduler.idle or watching or _is_unhealthy(view)
         if busy and self.settling(view.monotonic):
             return POLL
@@ -172,7 +172,7 @@ class Polling:
             await self.observer.records.load()
         known = self.observer.observations
         recent = {name for name, seen in known.items() if now - seen.observed_at < SLOW_POLL}
-        watched = _watched(view, plans, recent)
+        watched = watched_hosts(view, plans, recent)
         failing = {name for name, seen in known.items() if seen.error is not None and seen.retry_at <= now}
         under_repair = {name for name in self._under_repair(view, report) if now - known[name].observed_at >= REPAIR}
         stale = {name for name, seen in known.items() if now - seen.observed_at >= RESYNC}
@@ -261,7 +261,7 @@ def _is_unhealthy(view: ClusterView) -> bool:
     return view.initialized and not view.healthy
 
 
-def _watched(view: ClusterView, plans: Mapping[str, PhasePlan], recent: AbstractSet[str] = frozenset()) -> set[str]:
+def watched_hosts(view: ClusterView, plans: Mapping[str, PhasePlan], recent: AbstractSet[str] = frozenset()) -> set[str]:
     """Return the hosts whose next observation may let a waiting action begin.
 
     These are the hosts that it names, and those whose etcd did not answer: changes of other control-plane hosts wait

@@ -22,6 +22,7 @@ from simulator.day_two.scenario import Cluster, Scenario
 from simulator.day_two.table import OPERATIONS
 from simulator.day_two.ways.judge import WaysOut
 from simulator.forks import result_in_copy
+from simulator.recording import RECORDER
 
 PAUSES = (5, 20, 60, 120)
 """Virtual seconds after an operation within which the next one begins."""
@@ -81,6 +82,7 @@ def run_group(group: Sequence[Scenario], on_result: Callable[[Result], None] = l
 
 async def _play(admin: Administrator, scenario: Scenario) -> Result:
     began, problems = _cpu_seconds(), []
+    RECORDER.begin(scenario)
     admin.sim.seed = scenario.seed
     admin.model.timing.reseed(scenario.seed)
     admin.on_look = WaysOut(admin).look if scenario.takes_every_way else None

@@ -23,6 +23,7 @@ from simulator.day_two import DAY, STEP
 from simulator.forks import result_in_copy
 from simulator.model.images import FLANNEL, ROOTFS
 from simulator.model.user_pods import TICK
+from simulator.recording import RECORDER
 from simulator.scenarios import PATIENCE, tends_registry
 from simulator.simulation import Simulation, describe
 from simulator.twin import bystanders, judge
@@ -70,6 +71,7 @@ def _spec(control_planes: int, workers: int) -> SealClusterSpec:
 
 
 async def _play(sim: Simulation, scenario: Scenario) -> Result:
+    RECORDER.begin(scenario)
     sim.model.timing.reseed(scenario.seed)
     sim.model.ledger.trace.clear()
     try:
