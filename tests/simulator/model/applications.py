@@ -5,16 +5,17 @@ Unlike `user_pods`, they have controllers in the API and pods with conditions, a
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from collections.abc import AsyncIterator, Callable, Iterator
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from sealcluster.core.objects import Object, ObjectId, PodProblem
+from sealcluster.kube.errors import Unavailable
 from simulator.model.kube import ModelKube
 from simulator.model.machine import Machine
 from simulator.model.model import Model
-from simulator.model.objects import CONTROLLER, PERSON, StoredObject
+from simulator.model.objects import CONTROLLER, PERSON, WORKLOADS, StoredObject
 
 if TYPE_CHECKING:
     from sealcluster.status.report import Report
@@ -38,12 +39,22 @@ class Application:
     name: str
     replicas: int = 2
     kind: str = "Deployment"
-    """Also StatefulSet, Job, or the kind of a custom controller."""
+    """Also StatefulSet, DaemonSet, Job, or the kind of a custom controller."""
     fails_on: Callable[[Machine], bool] = lambda _machine: False
     pinned_to: str = ""
     """The Node with its local volume."""
     has_pdb: bool = False
     """True if a PDB lets one of its pods be unavailable."""
+    start: float = field(default_factory=lambda: START)
+    """Seconds from a pod's binding until it is Ready."""
+    has_probe: bool = False
+    """True if a failing pod never becomes Ready."""
+    min_ready: int = 0
+    """Its minReadySeconds."""
+    runs_for: float = RUNS_FOR
+    """Seconds after which a failing pod crashes."""
+    is_spread: bool = False
+    """True if an anti-affinity forbids two of its pods on one Node."""
     promised: int = 0
     """The most pods that worked when a drain of the present rollout began."""
 
@@ -57,6 +68,8 @@ class Replica:
     node: str = ""
     started: float = 0.0
     fails: bool = False
+    boot: int = 0
+    """The machine's boot in which its container has started; 0 until it has."""
     moved_from: str = ""
     """The host whose update has disturbed this pod or its predecessor while that worked."""
 
@@ -76,7 +89,7 @@ class Applications:
     def add(self, app: Application, *nodes: str) -> None:
         """Create a workload, with its first pods on these Nodes."""
         self.apps.append(app)
-        self.pods += (self._new_pod(app, node) for node in nodes)
+        self.pods += [self._new_pod(app, node) for node in nodes]
         self.catch_up()
 
     def delete(self, app: Application) -> None:
@@ -86,18 +99,23 @@ class Applications:
         self.apps.remove(app)
         self._kube.objects.pop(ObjectId.of(_workload(app)), None)
 
-    def evict(self, node: str) -> str:
-        """Evict the pods of a Node, and return why one of them stays. Their controllers replace them at once."""
-        blocker = ""
-        for pod in [pod for pod in self.pods if pod.node == node]:
-            others_working = self.working(pod.app) - self._works(pod)
-            if pod.app.has_pdb and others_working < pod.app.replicas - 1:
-                blocker = f"pod default/{pod.name}: the PDB {pod.app.name} needs {pod.app.replicas - 1} healthy pods"
-                continue
+    async def pages(self, _resource: object, _namespace: str | None = None, *, fields: str = "", labels: str = "") -> AsyncIterator[Object]:
+        """List pods. With `evict`, this is the client on which the product's own drain runs."""
+        for pod in [pod for pod in self.pods if fields == f"spec.nodeName={pod.node}" or labels]:
+            yield self._manifest(pod)
+
+    async def evict(self, name: str, _namespace: str, *, dry_run: bool = False) -> bool:
+        """Evict a pod unless its PDB forbids that, and return False because it is gone. Its controller replaces it at once."""
+        pod = next(pod for pod in self.pods if pod.name == name)
+        app = pod.app
+        if app.has_pdb and self.working(app) - self._works(pod) < app.replicas - 1:
+            raise Unavailable(f"the PDB {app.name} needs {app.replicas - 1} healthy pods", answered=True)
+        if not dry_run:
             self._remove(pod)
-            self.pods.append(self._new_pod(pod.app, moved_from=pod.moved_from if pod.moved_from == node else ""))
-        self.catch_up()
-        return blocker
+            if not self._kube.pod_refusal:
+                self.pods.append(self._new_pod(app, moved_from=pod.moved_from if pod.moved_from == pod.node else ""))
+            self.catch_up()
+        return False
 
     def working(self, app: Application) -> int:
         """Count the pods that run and will not crash."""
@@ -108,6 +126,8 @@ class Applications:
         unready = [pod for pod in self.pods if pod.app.name == workload["metadata"]["name"] and self._ready_since(pod) is None]
         if crashed := next((pod for pod in unready if self._has_crashed(pod)), None):
             return PodProblem(f"the pod {crashed.name} keeps crashing (exit code 1): {ERROR}")
+        if self._kube.pod_refusal and not unready:
+            return PodProblem(f"no pod can be created: {self._kube.pod_refusal}")
         pending = next((pod for pod in unready if not pod.node), None)
         return PodProblem(f"the pod {pending.name} cannot be scheduled: no Node fits", is_error=False) if pending else None
 
@@ -116,17 +136,28 @@ class Applications:
         now, nodes = self._model.now(), self._kube.nodes
         self._unready_since = {name: self._unready_since.get(name, now) for name, node in nodes.items() if not node.ready}
         for pod in [pod for pod in self.pods if pod.node]:
-            if pod.node not in nodes or now - self._unready_since.get(pod.node, now) >= TOLERATION:
+            is_given_up = pod.app.kind != "DaemonSet" and now - self._unready_since.get(pod.node, now) >= TOLERATION
+            if pod.node not in nodes or is_given_up:
                 self._remove(pod)
         for app in self.apps:
-            own = sorted((pod for pod in self.pods if pod.app is app), key=lambda pod: not self._works(pod))
-            for pod in own[app.replicas :]:
-                self._remove(pod)
-            self.pods += [self._new_pod(app) for _ in range(app.replicas - len(own))]
+            self._control(app)
             self._store(_workload(app), PERSON)
         for pod in self.pods:
             self._run(pod, now)
             self._store(self._manifest(pod), CONTROLLER)
+
+    def _control(self, app: Application) -> None:
+        """Delete the pods that the workload has too many, and create those that it lacks if admission lets them in."""
+        own = sorted((pod for pod in self.pods if pod.app is app), key=lambda pod: not self._works(pod))
+        places = [""] * (app.replicas - len(own))
+        if app.kind == "DaemonSet" and app.replicas:
+            wanted = {name for name, node in self._kube.nodes.items() if not node.taints}
+            places = sorted(wanted - {pod.node for pod in own})
+            app.replicas = max(1, len(own) + len(places))
+        for pod in own[app.replicas :]:
+            self._remove(pod)
+        if not self._kube.pod_refusal:
+            self.pods += [self._new_pod(app, node) for node in places]
 
     def violations(self, report: Report) -> Iterator[str]:
         """Yield what this report shows of a rollout that goes on, or has ended, although it has broken an application."""
@@ -171,13 +202,20 @@ class Applications:
         if not pod.node:
             fitting = [name for name, node in self._kube.nodes.items() if node.ready and not node.unschedulable and not node.taints]
             fitting = [name for name in sorted(fitting) if pod.app.pinned_to in ("", name)]
+            fitting = [name for name in fitting if not (pod.app.is_spread and self._load(name, pod.app)[0])]
             pod.node = min(fitting, key=lambda name: self._load(name, pod.app), default="")
-            pod.started = now + START
-        if pod.node:
-            node = self._kube.nodes[pod.node]
-            fails = pod.app.fails_on(self._model.machine(node.machine))
-            if fails != pod.fails or not node.ready:
-                pod.fails, pod.started = fails, now + START
+            pod.started = now + pod.app.start
+        if not pod.node:
+            return
+        node = self._kube.nodes[pod.node]
+        machine = self._model.machine(node.machine)
+        fails = pod.app.fails_on(machine)
+        if fails != pod.fails or not node.ready or not machine.powered or pod.boot not in (0, machine.boots):
+            pod.fails, pod.started, pod.boot = fails, now + pod.app.start, 0
+        if not pod.boot and machine.units.starts_sandboxes() and "network" not in machine.units.refusals:
+            pod.boot = machine.boots
+        elif not pod.boot:  # Kubernetes never moves a pod that merely cannot start
+            pod.started = now + pod.app.start
 
     def _load(self, node: str, app: Application) -> tuple[int, int]:
         there = [pod for pod in self.pods if pod.node == node]
@@ -187,27 +225,28 @@ class Applications:
         return not pod.fails and self._ready_since(pod) is not None
 
     def _has_crashed(self, pod: Replica) -> bool:
-        return pod.fails and self._model.now() - pod.started >= RUNS_FOR
+        return pod.fails and self._model.now() - pod.started >= pod.app.runs_for
 
     def _ready_since(self, pod: Replica) -> float | None:
         age = self._model.now() - pod.started
-        if not pod.node or age < 0:
+        if not pod.boot or age < 0 or (pod.fails and pod.app.has_probe):
             return None
         if not pod.fails:
             return pod.started
-        attempt = age % (RUNS_FOR + BACKS_OFF)
-        return self._model.now() - attempt if attempt < RUNS_FOR else None
+        attempt = age % (pod.app.runs_for + BACKS_OFF)
+        return self._model.now() - attempt if attempt < pod.app.runs_for else None
 
     def _new_pod(self, app: Application, node: str = "", moved_from: str = "") -> Replica:
         self._made += 1
-        return Replica(app, f"{app.name}-{self._made}", node, self._model.now(), moved_from=moved_from)
+        started = self._model.now() + (app.start if app.kind == "DaemonSet" else 0.0)
+        return Replica(app, f"{app.name}-{self._made}", node, started, moved_from=moved_from)
 
     def _remove(self, pod: Replica) -> None:
         self.pods.remove(pod)
         self._kube.objects.pop(ObjectId("v1", "Pod", "default", pod.name), None)
 
     def _store(self, manifest: Object, manager: str) -> None:
-        self._kube.objects[ObjectId.of(manifest)] = StoredObject(f"uid-{manifest['metadata']['name']}", {manager: manifest})
+        self._kube.objects[ObjectId.of(manifest)] = StoredObject(manifest["metadata"]["name"], {manager: manifest})
 
     def _manifest(self, pod: Replica) -> Object:
         app, since = pod.app, self._ready_since(pod)
@@ -218,21 +257,24 @@ class Applications:
             labels["pod-template-hash"] = "5d4f"
         ready = {"type": "Ready", "status": str(since is not None)}
         ready["lastTransitionTime"] = datetime.fromtimestamp(since or pod.started, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+        scheduled = {"type": "PodScheduled", "status": str(bool(pod.node))}
         last_state = {"terminated": {"exitCode": 1}} if self._has_crashed(pod) else {}
         return {
             "apiVersion": "v1",
             "kind": "Pod",
-            "metadata": {"namespace": "default", "name": pod.name, "labels": labels, "ownerReferences": [owner]},
+            "metadata": {"namespace": "default", "name": pod.name, "uid": pod.name, "labels": labels, "ownerReferences": [owner]},
             "spec": {"nodeName": pod.node, "restartPolicy": "Never" if app.kind == "Job" else "Always", "containers": []},
             "status": {
                 "phase": "Running" if pod.node else "Pending",
-                "conditions": [ready],
+                "conditions": [ready, scheduled],
                 "containerStatuses": [{"lastState": last_state}],
             },
         }
 
 
 def _workload(app: Application) -> Object:
-    api_version = {"Deployment": "apps/v1", "StatefulSet": "apps/v1", "Job": "batch/v1"}.get(app.kind, "db.example/v1")
-    spec = {"replicas": app.replicas, "selector": {"matchLabels": {"app": app.name}}}
+    api_version = "apps/v1" if app.kind in WORKLOADS else {"Job": "batch/v1"}.get(app.kind, "db.example/v1")
+    spec: dict[str, object] = {"minReadySeconds": app.min_ready, "selector": {"matchLabels": {"app": app.name}}}
+    if app.kind != "DaemonSet":
+        spec["replicas"] = app.replicas
     return {"apiVersion": api_version, "kind": app.kind, "metadata": {"namespace": "default", "name": app.name}, "spec": spec}

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from typing import cast
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.cluster_facts import ClusterFacts, CrowdedDns, DeprecatedApi, LeaderLease, NodeFacts, ServingRequest
@@ -15,6 +17,8 @@ from sealcluster.core.ports import PKI, ApiServer, DrainPods
 from sealcluster.core.ports.workload import OFF_FOR_GOOD, OFF_FOR_NOW, OUT_OF_SERVICE, Remains
 from sealcluster.core.registry.deliveries import NamedImages, references_in
 from sealcluster.core.rotation.authorities import in_use
+from sealcluster.kube.client import KubeClient
+from sealcluster.kube.drain import evict_round
 from sealcluster.kube.nodes import cordon_patch, is_our_cordon
 from simulator.model import cordons, lost_nodes
 from simulator.model.applications import Applications
@@ -235,8 +239,11 @@ class ModelWorkload:
         if found.ready and any(until > self._model.now() for until in kube.proxies_replaced_at):
             kube.drained_without_proxy.add(node)
         kube.dns_nodes = ["" if name == node else name for name in kube.dns_nodes]
-        if self._parent.applications is not None and (blocked := self._parent.applications.evict(node)):
-            return 1, blocked
+        if self._parent.applications is not None:
+            own = replace(pods) if pods else None  # `uids` is for the other kind of pods
+            left, blockers = await evict_round(cast("KubeClient", self._parent.applications), node, pods=own)
+            if left:
+                return left, "".join(blockers[:1])
         if self._parent.user_pods is not None:
             left, blockers = self._parent.user_pods.evict(node, force=force, empty_dir=empty_dir, uids=pods.uids if pods else None)
             if pods is not None:
