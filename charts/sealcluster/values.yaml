@@ -178,7 +178,7 @@ metrics:
     labels: {}
     # URL at which you publish docs/runbooks.md. Each alert then links to its section. Empty: no links.
     runbookUrl: ""
-    # Names of alerts to leave out. FormerPhaseNames leaves out the recording rules for renamed phases.
+    # Names of alerts to leave out.
     disabled: []
   dashboard:
     # Create a ConfigMap with a Grafana dashboard.

@@ -2407,10 +2407,6 @@ spec:
                     description: Ready and desired control-plane hosts, such as 2/3.
                     maxLength: 16
                     type: string
-                  masters:
-                    maxLength: 16
-                    type: string
-                    description: 'Deprecated: use controlPlane, which has the same value.'
                   workers:
                     default: 0/0
                     description: Ready and desired workers outside the control plane, such as 4/5.
@@ -2754,10 +2750,6 @@ spec:
                     maxLength: 1024
                     type: string
                     description: What you can do about the failure.
-                  hint:
-                    maxLength: 1024
-                    type: string
-                    description: 'Deprecated: use remedy, which has the same value.'
                   output:
                     maxLength: 8192
                     type: string

@@ -142,11 +142,6 @@ class Host(ApiModel):
         return self.is_control_plane and Role.WORKER in self.roles
 
     @property
-    def is_master(self) -> bool:
-        """Deprecated: use `is_control_plane`."""
-        return self.is_control_plane
-
-    @property
     def by_name(self) -> bool:
         """True if `address` is a DNS name."""
         return not self.address.rpartition(".")[2].isdigit()

@@ -14,9 +14,6 @@ class Role(StrEnum):
     WORKER = "worker"
     REGISTRY = "registry"
 
-    MASTER = CONTROL_PLANE
-    NODE = WORKER
-
     @classmethod
     def _missing_(cls, value: object) -> Role | None:
         """Reads sealos' names, so that the rest of the code sees only one spelling of each role."""

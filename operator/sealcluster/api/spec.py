@@ -176,10 +176,6 @@ class SealClusterSpec(ApiModel):
         """Returns the control-plane hosts, in the order of spec.hosts."""
         return tuple(host for host in self.hosts if host.is_control_plane)
 
-    def masters(self) -> tuple[Host, ...]:
-        """Deprecated: use `control_plane`."""
-        return self.control_plane()
-
     def workers(self) -> tuple[Host, ...]:
         """Returns the hosts outside the control plane, in the order of spec.hosts."""
         return tuple(host for host in self.hosts if not host.is_control_plane)

@@ -4,11 +4,10 @@ Texts and lists are bounded, so that an object with 2,000 hosts stays under 1 Mi
 CLI can read the status of a newer operator.
 """
 
-from collections.abc import Mapping
 from enum import StrEnum
-from typing import Annotated, Any
+from typing import Annotated
 
-from pydantic import Field, StringConstraints, model_validator
+from pydantic import Field, StringConstraints
 
 from sealcluster.api.roles import Role
 from sealcluster.api.scalars import MAX_HOSTS, unique_by
@@ -142,9 +141,6 @@ class NodeCounts(StatusModel):
     control_plane: Annotated[str, StringConstraints(max_length=16)] = "0/0"
     """Ready and desired control-plane hosts, such as 2/3."""
 
-    masters: Annotated[str, StringConstraints(max_length=16)] | None = None
-    """Deprecated: use controlPlane, which has the same value."""
-
     workers: Annotated[str, StringConstraints(max_length=16)] = "0/0"
     """Ready and desired workers outside the control plane, such as 4/5."""
 
@@ -153,16 +149,6 @@ class NodeCounts(StatusModel):
 
     desired: Count = 0
     """Number of hosts in the spec."""
-
-    @model_validator(mode="before")
-    @classmethod
-    def _both_names(cls, data: Any) -> Any:
-        """A status that has only `masters` gets the default of `controlPlane` from the API server."""
-        if not isinstance(data, Mapping):
-            return data
-        names = ("controlPlane", "control_plane", "masters")
-        count = next((data[name] for name in names if data.get(name) not in (None, "0/0")), "0/0")
-        return {**data, "controlPlane": count, "masters": count}
 
 
 class PhaseStart(StatusModel):
@@ -349,9 +335,6 @@ class Failure(StatusModel):
     remedy: Annotated[str, StringConstraints(max_length=1024)] | None = None
     """What you can do about the failure."""
 
-    hint: Annotated[str, StringConstraints(max_length=1024)] | None = None
-    """Deprecated: use remedy, which has the same value."""
-
     output: Annotated[str, StringConstraints(max_length=8192)] | None = None
     """Last lines of the command's output, without secrets."""
 
@@ -361,14 +344,6 @@ class Failure(StatusModel):
 
     time: Time
     """Time of the failure."""
-
-    @model_validator(mode="before")
-    @classmethod
-    def _both_names(cls, data: Any) -> Any:
-        if not isinstance(data, Mapping):
-            return data
-        remedy = data.get("remedy") or data.get("hint")
-        return {**data, "remedy": remedy, "hint": remedy} if remedy else data
 
 
 class CertificateExpiry(StatusModel):

@@ -77,10 +77,10 @@ class LiveRecords:
         note = f"{busy} is changing this cluster" if busy else f"it was handed over to {destination}" if destination else ""
         cluster = Cluster("", name, version, {}, note=note, audience=handover.audience(folder), presence=presence)
         try:
-            status = private_files.read(folder / "status.json")
+            status = Records(self._root, name).stored_status()
             seen = None if busy or status is None else moment((folder / "status.json").stat().st_mtime)
             cluster = replace(cluster, presence=handover.missing_operator(folder, Records(self._root, name).last_applied()) or presence)
-            return replace(cluster, body={"spec": self._spec(name, stamps[0]), "status": json.loads(status or b"null")}, observed=seen)
+            return replace(cluster, body={"spec": self._spec(name, stamps[0]), "status": status}, observed=seen)
         except (TerminalError, ValueError, FileNotFoundError) as error:
             return replace(cluster, note=f"{note} {error}".strip())
 

@@ -44,10 +44,6 @@ class Evidence:
         """Identity: host, phase and step."""
         return self.host, self.phase, self.step
 
-    def document(self) -> dict[str, object]:
-        """The fields as JSON has them. `hint` is the deprecated name of `remedy`."""
-        return {**asdict(self), "hint": self.remedy}
-
 
 def add_evidence(entries: Iterable[Evidence], new: Evidence) -> tuple[Evidence, ...]:
     """Returns the entries with the new one at the end. It replaces the entry of the same step. The oldest are dropped beyond `MAX_ENTRIES`."""
@@ -57,11 +53,11 @@ def add_evidence(entries: Iterable[Evidence], new: Evidence) -> tuple[Evidence, 
 
 def dumps(entries: Iterable[Evidence]) -> str:
     """Serializes to JSON."""
-    return json.dumps({"entries": [e.document() for e in entries]}, indent=1, ensure_ascii=False)
+    return json.dumps({"entries": [asdict(e) for e in entries]}, indent=1, ensure_ascii=False)
 
 
 def loads(text: str) -> tuple[Evidence, ...]:
-    """Parses the output of `dumps` of any release. Raises ValueError for anything else."""
+    """Parses the output of `dumps` of any release, of which the first called the remedy `hint`. Raises ValueError for anything else."""
     known = {item.name for item in fields(Evidence)}
     try:
         entries = [{"remedy": entry.get("hint", ""), **entry} for entry in json.loads(text)["entries"]]

@@ -95,7 +95,7 @@ def undone_request(requests: Sequence[RequestStatus] | None, asked: Mapping[str,
     listed = {request.annotation for request in requests or ()}
     if ROTATE_ALL_KEYS_ANNOTATION in asked.keys() - listed:
         return f"the request {ROTATE_ALL_KEYS_ANNOTATION} was not carried out: the operator may be older than this command"
-    for annotation in filter(asked.get, REQUESTS) if requests else ():  # an operator of an earlier release lists none
+    for annotation in filter(asked.get, REQUESTS):
         ours = [request for request in requests or () if _serves(request, {annotation: asked[annotation]})]
         if not ours:
             return f"the request {annotation} was not carried out: another value has taken its place"
@@ -104,13 +104,9 @@ def undone_request(requests: Sequence[RequestStatus] | None, asked: Mapping[str,
     return ""
 
 
-def unfinished_request(status: SealClusterStatus, annotations: Mapping[str, str], annotation: str, phase: str) -> str:
-    """Return the value of an annotation with which the operator has begun something that is not finished; else an empty text."""
-    if status.requests is not None:  # Git may have put an older value back
-        return next((r.value for r in status.requests if r.annotation == annotation and r.state == RequestState.RUNNING), "")
-    plan = status.plan  # an operator of an earlier release
-    is_unfinished = plan is not None and any(step.phase == phase for step in plan.steps)
-    return annotations.get(annotation, "") if is_unfinished else ""
+def unfinished_request(status: SealClusterStatus, annotation: str) -> str:
+    """Return the value with which the operator has begun something that is not finished, or an empty text. Git may have put another one back."""
+    return next((r.value for r in status.requests or () if r.annotation == annotation and r.state == RequestState.RUNNING), "")
 
 
 def ended_power_request(requests: Iterable[RequestStatus] | None, asked: Mapping[str, str]) -> RequestStatus | None:

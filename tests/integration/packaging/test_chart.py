@@ -389,7 +389,7 @@ def exported() -> set[str]:
 
 def alerts(*words: str) -> list[dict[str, Any]]:
     everything = f"{IMAGE},metrics.prometheusRule.enabled=true"
-    group, _recordings = only(render("--set", everything, *words), "PrometheusRule")["spec"]["groups"]
+    (group,) = only(render("--set", everything, *words), "PrometheusRule")["spec"]["groups"]
     return list(group["rules"])
 
 
@@ -440,25 +440,15 @@ def test_an_alert_links_nowhere_unless_the_runbooks_are_published() -> None:
 
 @pytest.mark.parametrize("values", sorted(ROOT.glob("tests/golden/releases/*/values.yaml")), ids=lambda path: path.parent.name)
 def test_the_values_of_an_earlier_release_are_accepted(values: Path, tmp_path: Path) -> None:
-    assert not [rule for rule in alerts("--values", str(values)) if "runbook_url" in rule["annotations"]]
+    assert len(alerts("--values", str(values))) == len(alerts())
     # `helm upgrade --reuse-values` does not use the new chart's defaults.
     chart = shutil.copytree(CHART, tmp_path / "chart")
     shutil.copy(values, chart / "values.yaml")
     assert "kind: Deployment" in helm("template", "sealcluster", str(chart), "--kube-version", KUBERNETES, "--set", IMAGE).stdout
 
 
-def test_renamed_phases_are_recorded_under_their_former_names() -> None:
-    enabled = ("--set", f"{IMAGE},metrics.prometheusRule.enabled=true")
-    _, group = only(render(*enabled), "PrometheusRule")["spec"]["groups"]
-    for rule in group["rules"]:
-        promql_parser.parse(rule["expr"])
-    assert {
-        "record": "sealcluster_phase_duration_seconds_bucket",
-        "expr": 'sealcluster_phase_duration_seconds_bucket{phase="join-workers"}',
-        "labels": {"phase": "join-nodes", "deprecated": "true"},
-    } in group["rules"]
-    without = render(*enabled, "--set", "metrics.prometheusRule.disabled={FormerPhaseNames}")
-    assert len(only(without, "PrometheusRule")["spec"]["groups"]) == 1
+def test_a_name_that_is_no_alert_leaves_nothing_out() -> None:
+    assert alerts("--set", "metrics.prometheusRule.disabled={FormerPhaseNames}") == alerts()
 
 
 def test_an_alert_can_be_left_out() -> None:

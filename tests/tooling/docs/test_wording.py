@@ -27,7 +27,7 @@ AVOIDED = {
 """The words that the list avoids, with their patterns. No pattern can tell the meanings of "take over" and "take back" apart."""
 BEFORE_LIST, _, _REST = (ROOT / "CONTRIBUTING.md").read_text().partition("### Word list")
 WORD_LIST, _, AFTER_LIST = _REST.partition("\n## ")
-NO_PROSE = re.compile(r"```.*?```|`[^`\n]*`|\]\([^)]*\)|<a id=[^>]*>", re.DOTALL)
+NO_PROSE = re.compile(r"```.*?```|`[^`\n]*`|\]\([^)]*\)", re.DOTALL)
 COMMIT = re.compile(r"`(?!\d+`)[0-9a-f]{7,40}`")
 
 

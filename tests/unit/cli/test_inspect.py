@@ -36,7 +36,6 @@ def test_plan_as_data(cli, manifest):
         "what": "claim",
         "why": "it belongs to no cluster",
         "waitingFor": None,
-        "after": None,
         "awaits": None,
         "blockedBy": None,
         "disruptive": False,

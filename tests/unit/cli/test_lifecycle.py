@@ -84,7 +84,7 @@ def test_status_is_what_the_operator_would_write(cli, golden):
     document = json.loads(cli("status", "-o", "json").out)
     assert (document["kind"], document["metadata"]["name"], document["metadata"]["generation"]) == ("SealCluster", "default", 1)
     assert document["status"]["phase"] == "Ready"
-    assert document["status"]["nodes"] == {"controlPlane": "1/1", "masters": "1/1", "workers": "1/1", "ready": 2, "desired": 2}
+    assert document["status"]["nodes"] == {"controlPlane": "1/1", "workers": "1/1", "ready": 2, "desired": 2}
     assert [h["hostKeyFingerprint"][:7] for h in document["status"]["hosts"]] == ["SHA256:", "SHA256:"]
     assert yaml.safe_load(cli("status", "-o", "yaml").out)["status"]["hosts"] == document["status"]["hosts"]
 

@@ -151,13 +151,13 @@ def test_snapshots_are_read_and_requested_and_restored_by_annotations(plane):
 
 
 @pytest.mark.parametrize(
-    ("words", "annotation", "phase"),
+    ("words", "annotation"),
     [
-        (["restore", "--snapshot", "default-m1/4812", "--yes"], "sealcluster.io/restore", "etcd-restore"),
-        (["rotate-encryption-key"], "sealcluster.io/rotate-encryption-key", "replace-encryption-key"),
+        (["restore", "--snapshot", "default-m1/4812", "--yes"], "sealcluster.io/restore"),
+        (["rotate-encryption-key"], "sealcluster.io/rotate-encryption-key"),
     ],
 )
-def test_a_request_that_the_operator_has_not_finished_is_not_made_anew(plane, words, annotation, phase):
+def test_a_request_that_the_operator_has_not_finished_is_not_made_anew(plane, words, annotation):
     def requested():
         assert plane(*words, "-n", "clusters").code == 0
         plane.environment.loop.run_until_complete(asyncio.sleep(60))
@@ -167,11 +167,11 @@ def test_a_request_that_the_operator_has_not_finished_is_not_made_anew(plane, wo
     assert requested() != first  # the operator has nothing left to do for the first one
     server = plane.environment.kube
     path = f"{server.server}/apis/sealcluster.io/v1alpha1/namespaces/clusters/sealclusters/default/status"
-    change = {"status": {"plan": {**STATUS["plan"], "steps": [{"phase": phase, "what": "a step"}]}}}
+    change = {"status": {"requests": [{"annotation": annotation, "value": first, "state": "Running"}]}}
     plane.environment.loop.run_until_complete(
         server.request("PATCH", path, doing="writing status", content_type="application/merge-patch+json", body=change)
     )
-    assert requested() == requested()
+    assert requested() == requested() == first
 
 
 def test_retry_acknowledges_the_data_of_a_host(plane):

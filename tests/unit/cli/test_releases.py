@@ -6,7 +6,6 @@ import re
 import shutil
 
 import pytest
-import yaml
 from public_interface import interface, key_paths
 
 from labkit.manifests import ROOT
@@ -40,6 +39,8 @@ DIGESTS = {
 """Never change one. If a release's file makes a test fail, users of that release have the same file."""
 RELEASES = sorted(path.parent for path in GOLDEN.glob("*/cluster"))
 NOTES = (ROOT / "CHANGELOG.md").read_text()
+REMOVED = set(re.findall(r"`([^`]+)`", NOTES.split("\n## ")[1]))
+"""The names that the changelog has for the next release."""
 
 each_release = pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.name)
 
@@ -99,10 +100,10 @@ def test_no_file_of_a_release_was_edited():
 
 
 def test_what_the_last_release_offered_exists_or_is_listed_as_removed():
-    listed = set(re.findall(r"`([^`]+)`", NOTES.split("\n## ")[1]))
     gone = set((ROOT / "tests/golden/interface.txt").read_text().splitlines()) - set(interface())
-    assert sorted(line for line in gone if line.partition(" ")[2] not in listed) == []
-    assert [line for line in gone if line.startswith(("command", "option", "field", "metric", "alert"))] == []
+    assert sorted(line for line in gone if line.partition(" ")[2] not in REMOVED) == []
+    doubled = {"field .status.nodes.masters", "field .status.lastFailure.hint"}
+    assert [line for line in gone - doubled if line.startswith(("command", "option", "field", "metric", "alert"))] == []
 
 
 def test_the_changelog_names_what_has_changed_for_an_unchanged_manifest():
@@ -110,27 +111,8 @@ def test_the_changelog_names_what_has_changed_for_an_unchanged_manifest():
     assert [name for name in (*ADD_ONS, OPERATOR) if f"`{name}`" not in NOTES] == [], "their short names no longer mean Docker Hub"
 
 
-def test_every_former_phase_has_a_recording_rule_and_a_successor():
-    former = yaml.safe_load((ROOT / "charts/sealcluster/files/former-phases.yaml").read_text())
-    today = set(interface())
-    assert former
-    for name, successor in former.items():
-        assert f"phase {successor}" in today
-        assert f"| `{name}` | `{successor}` |" in NOTES
-
-
-def test_deprecated_python_names_mean_what_they_meant():
-    assert (api.Role.MASTER, api.Role("node")) == (api.Role.CONTROL_PLANE, api.Role.WORKER)
-    assert api.hint(api.Reason.CLOCK_SKEW) == api.CATALOGUE[api.Reason.CLOCK_SKEW].cure != ""
-    assert (api.is_terminal(api.Reason.INVALID_SPEC), api.is_terminal(api.Reason.CLUSTER_READY)) == (True, False)
-    blocked = api.Account(blocked=api.Note(api.Reason.INVALID_SPEC, "wrong"))
-    assert api.summarize(blocked)[api.ConditionType.STALLED] == api.Finding.true(api.Reason.INVALID_SPEC, "wrong")
-    assert api.summarize(account=blocked) == api.summarize(assessment=blocked) == api.summarize(blocked)
-    spec = read_manifests(GOLDEN / "c2999e60/manifests/minimal.yaml").cluster.spec
-    assert (*spec.masters(), *spec.workers()) == spec.hosts
-    first = spec.host(spec.hosts[0].name)
-    assert (first.is_master, first.internal_ip, spec.ssh_settings(first)) == (True, first.address, spec.ssh)
-    assert not hasattr(api, "Acount")
+def test_a_mistyped_name_of_the_api_is_an_error():
+    assert not hasattr(api, "SealClutser")
 
 
 @pytest.mark.parametrize("path", sorted(GOLDEN.glob("*/manifests/*.yaml")), ids=lambda path: f"{path.parts[-3]}/{path.name}")
@@ -145,24 +127,30 @@ def test_two_spellings_are_not_two_roles(roles):
 
 
 @each_release
-def test_json_output_has_every_key_that_it_had(cli, release):
+def test_the_stored_failure_of_a_release_keeps_its_remedy(cli, release):
+    copy_state_directory(cli, release / "failed/state-directory")
+    failure = json.loads((cli.state / "default/evidence.json").read_text())["entries"][0]
+    assert json.loads(cli("logs", "-o", "json").out)["failures"][0]["remedy"] == failure.get("remedy", failure.get("hint")) != ""
+
+
+def test_a_stored_status_with_the_names_of_the_first_release_is_read_whole(cli):
+    stored = json.loads((GOLDEN / "c2999e60/failed/output/status.json").read_text())["status"]
+    copy_state_directory(cli, GOLDEN / "c2999e60/failed/state-directory")
+    Records(cli.state, "default").store_status(api.SealClusterStatus())
+    (cli.state / "default/status.json").write_text(json.dumps(stored))
+    status = Records(cli.state, "default").status()
+    assert (status.nodes.control_plane, status.last_failure.remedy) == ("0/1", stored["lastFailure"]["hint"])
+
+
+def test_json_output_has_every_key_of_the_last_release_that_is_not_listed_as_removed(cli):
+    release = GOLDEN / list(DIGESTS)[-1]
     cli.machines("a", "b")
     cli.environment.images.failing = 1_000_000
     copy_state_directory(cli, release / "failed/state-directory")
-    before = json.loads((release / "failed/output/logs.json").read_text())["failures"][0]
-    stored = json.loads(cli("logs", "-o", "json").out)["failures"][0]
-    assert stored["remedy"] == stored["hint"] == before.get("remedy", before.get("hint")) != ""
     for path in (release / "failed/output").iterdir():
         today = json.loads(cli(path.stem, "-o", "json").out)
-        assert key_paths(json.loads(path.read_text())) - key_paths(today) == set(), path.stem
-
-
-def test_a_status_with_only_the_former_fields_is_read_whole():
-    stored = json.loads((GOLDEN / "c2999e60/failed/output/status.json").read_text())["status"]
-    stored["nodes"] |= {"masters": "2/3", "controlPlane": "0/0"}  # the API server adds the default
-    status = api.SealClusterStatus.model_validate(stored)
-    assert status.nodes.control_plane == status.nodes.masters == "2/3"
-    assert status.last_failure.remedy == status.last_failure.hint == stored["lastFailure"]["hint"]
+        gone = key_paths(json.loads(path.read_text())) - key_paths(today)
+        assert {f".{key}" for key in gone} - REMOVED == set(), path.stem
 
 
 @each_release
@@ -200,12 +188,15 @@ def test_the_operator_takes_up_the_objects_of_a_release(cli, release):
             catch_up(cli, StateRecord.loads(text.decode()))
         cli.environment.run(client.create(resource, {**body, "metadata": metadata}, "clusters"))
         if "status" in body:
-            status = {"metadata": {"name": metadata["name"]}, "status": body["status"]}
+            # An API server drops what today's CRD lacks when it reads the object, as it does for this patch.
+            patch = client.patch(resource, metadata["name"], {"status": body["status"]}, "clusters", subresource="status", dry_run=True)
+            status = {"metadata": {"name": metadata["name"]}, "status": cli.environment.run(patch)["status"]}
             cli.environment.run(client.apply(resource, status, "clusters", subresource="status"))
             # Only a status of today's operator can be Ready for the next generation.
             cli.environment.run(client.patch(resource, metadata["name"], {"spec": {"deletionPolicy": "Reset"}}, "clusters"))
     status = operate(cli, lambda status: is_ready(status) and status["observedGeneration"] == 2)
-    assert status["nodes"]["controlPlane"] == status["nodes"]["masters"] == "1/1"
+    assert status["nodes"]["controlPlane"] == "1/1"
+    assert "masters" not in status["nodes"]
     assert steps_since(cli, started) == safeguards_of(release), "the hosts are from before the pivot, so their timer is removed"
 
 

@@ -51,11 +51,6 @@ class Entry:
     remedy: str
     """What to do. Empty if there is nothing to do."""
 
-    @property
-    def cure(self) -> str:
-        """Deprecated: use `remedy`."""
-        return self.remedy
-
 
 def normal(condition: C, cause: str, remedy: str = "") -> Entry:
     """Returns the entry of a reason that is no problem."""

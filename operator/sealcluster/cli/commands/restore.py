@@ -16,7 +16,6 @@ from sealcluster.cli.managers.choice import manager_of
 from sealcluster.cli.options import ClusterArgument, ManagementOptions, WaitOptions
 from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.view import ClusterView
-from sealcluster.phases.etcd_restore import EtcdRestore
 from sealcluster.rules.etcd.restore import OWN_DATA, can_abort, parse_request
 from sealcluster.rules.removal.host_removal import out_of_reach
 
@@ -61,7 +60,7 @@ def restore(
     if yes:
         print_message(f"restoring {manager.name}: {effect}")
     # An unfinished restore of the same snapshot is continued. Otherwise, a new one begins: the same request is never carried out twice.
-    unfinished = manager.unfinished(RESTORE_ANNOTATION, EtcdRestore.name)
+    unfinished = manager.unfinished(RESTORE_ANNOTATION)
     value = unfinished if unfinished.partition("@")[0].strip() == snapshot else f"{snapshot}@{context.timestamp()}"
     manager.request(Wish("restore", {RESTORE_ANNOTATION: value}, f"restore {{}} from {snapshot}", lost), wait)
 

@@ -7,7 +7,6 @@ from sealcluster.cli.context import Context
 from sealcluster.cli.managers.base import Wish
 from sealcluster.cli.managers.choice import manager_of
 from sealcluster.cli.options import ClusterArgument, ManagementOptions, WaitOptions
-from sealcluster.phases.replace_encryption_key import ReplaceEncryptionKey
 
 
 def rotate_encryption_key(wait: WaitOptions, management: ManagementOptions, context: Context, cluster: ClusterArgument = None) -> None:
@@ -15,6 +14,6 @@ def rotate_encryption_key(wait: WaitOptions, management: ManagementOptions, cont
     manager = manager_of(context, management, cluster)
     manager.cluster()
     # An unfinished rotation is continued. Otherwise, a new one begins.
-    value = manager.unfinished(ROTATE_ENCRYPTION_KEY_ANNOTATION, ReplaceEncryptionKey.name) or context.timestamp()
+    value = manager.unfinished(ROTATE_ENCRYPTION_KEY_ANNOTATION) or context.timestamp()
     phrase = "rotate the encryption key of {}; it takes about five minutes"
     manager.request(Wish("rotate-encryption-key", {ROTATE_ENCRYPTION_KEY_ANNOTATION: value}, phrase), wait)

@@ -128,8 +128,8 @@ class Manager(ABC):
         """Returns the public key that verifies the backups, if there is one."""
 
     @abstractmethod
-    def unfinished(self, annotation: str, phase: str) -> str:
-        """Returns the value of the annotation with which this phase has begun something and not finished it; else an empty text."""
+    def unfinished(self, annotation: str) -> str:
+        """Returns the value of the annotation with which something was begun and not finished; else an empty text."""
 
     def require_changeable(self, doing: str) -> None:  # noqa: B027 - only a cluster that was handed away is not
         """Raises TerminalError if no command can change the cluster this way."""

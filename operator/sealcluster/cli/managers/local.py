@@ -160,7 +160,7 @@ class LocalManager(Manager):
         pki = self.with_records(lambda records: records.load_pki())
         return public_key(pki) if pki is not None else None
 
-    def unfinished(self, annotation: str, phase: str) -> str:
+    def unfinished(self, annotation: str) -> str:
         state = self.state() or StateRecord("")
         if annotation == RESTORE_ANNOTATION:
             return running_restore(state)

@@ -218,8 +218,8 @@ class OutsideOperator(Manager):
     def signing_key(self) -> str | None:
         return view_of(self.body, Presence()).status.backup_signing_key
 
-    def unfinished(self, annotation: str, phase: str) -> str:
-        return unfinished_request(self._reported.status, self.body["metadata"].get("annotations") or {}, annotation, phase)
+    def unfinished(self, annotation: str) -> str:
+        return unfinished_request(self._reported.status, annotation)
 
     def settings(self, registries: RegistryOptions) -> Settings:
         return settings_for(None, registries)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import asdict
 from datetime import datetime
 from typing import Any
 
@@ -47,7 +48,7 @@ def lines(entries: Sequence[Evidence], tail: int, audience: Audience) -> list[st
 
 def document(cluster: str, entries: Sequence[Evidence]) -> dict[str, Any]:
     """Returns the entries as data."""
-    return {"cluster": cluster, "failures": [{**entry.document(), "time": timestamp(moment(entry.time))} for entry in entries]}
+    return {"cluster": cluster, "failures": [{**asdict(entry), "time": timestamp(moment(entry.time))} for entry in entries]}
 
 
 def _entry(entry: Evidence, tail: int, audience: Audience) -> list[str]:

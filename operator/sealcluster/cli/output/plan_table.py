@@ -36,7 +36,6 @@ def document(report: Report) -> dict[str, Any]:
                 "what": action.title,
                 "why": action.why,
                 "waitingFor": str(action.waiting_for) if action.waiting_for else None,
-                "after": str(action.waiting_for) if action.waiting_for else None,  # deprecated
                 "awaits": _awaited(action),
                 "blockedBy": report.blocked_by(action) or None,
                 "disruptive": action.disruptive,
@@ -51,7 +50,6 @@ def document(report: Report) -> dict[str, Any]:
                 "reason": problem.reason,
                 "message": problem.message,
                 "remedy": problem.remedy or None,
-                "hint": problem.remedy or None,  # deprecated
                 "needsPerson": problem.terminal,
                 "concernsCluster": problem.cluster,
             }

@@ -27,7 +27,7 @@ def document(cluster: str, results: list[Check]) -> dict[str, Any]:
     return {
         "cluster": cluster,
         "passed": not any(c.blocks for c in results),
-        "checks": [{**c._asdict(), "fix": c.remedy, "blocks": c.blocks} for c in results],  # fix is deprecated
+        "checks": [{**c._asdict(), "blocks": c.blocks} for c in results],
     }
 
 

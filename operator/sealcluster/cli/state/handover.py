@@ -45,8 +45,7 @@ class Destination:
 
 def save(directory: Path, destination: Destination) -> None:
     """Writes the record."""
-    fields = {key: value for key, value in asdict(destination).items() if key != "inside" or value}  # earlier releases know no such field
-    private_files.write(directory / FILE, json.dumps(fields).encode())
+    private_files.write(directory / FILE, json.dumps(asdict(destination)).encode())
 
 
 def discard(directory: Path) -> None:

@@ -24,7 +24,6 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from pydantic import ValidationError
 
 from sealcluster.api import InvalidSealCluster, SealCluster, SealClusterStatus, parse
 from sealcluster.api.conditions import Reason
@@ -37,6 +36,8 @@ from sealcluster.readers import go_yaml, user_yaml
 
 log = logging.getLogger("sealcluster.cli")
 
+_RENAMED = {"masters": "controlPlane", "hint": "remedy"}
+"""Fields of the status that 0.1.0 stored under other names. Later releases stored both names with the same value, or only the new one."""
 _BEFORE_RUN = "before-run.json"
 _HEADER = "# The SealCluster that was applied last. Edit a copy and `sealcluster apply -f` it; edits here are overwritten.\n"
 
@@ -130,11 +131,15 @@ class Records:
 
     def status(self) -> SealClusterStatus:
         """Returns the last status. An unreadable one counts as empty: it is only needed for transition times."""
-        data = private_files.read(self.directory / "status.json")
         try:
-            return SealClusterStatus.model_validate_json(data) if data is not None else SealClusterStatus()
-        except ValidationError:
+            return SealClusterStatus.model_validate(self.stored_status() or {})
+        except ValueError:
             return SealClusterStatus()
+
+    def stored_status(self) -> Any:
+        """Returns the last status as JSON data, or None. Raises ValueError if it is no JSON."""
+        data = private_files.read(self.directory / "status.json") or b"null"
+        return json.loads(data, object_hook=lambda fields: {_RENAMED.get(name, name): value for name, value in fields.items()})
 
     def store_status(self, status: SealClusterStatus) -> None:
         """Stores the status, unless the cluster has no records any more."""
