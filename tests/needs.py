@@ -28,7 +28,7 @@ FOLDERS = {
 COMMANDS = {
     "privileged": ("mount", "unshare", "nsenter", "chroot", "apt-get"),
     "binaries": ("go", "micromamba", "apt-cache", "git", "busybox", "zstd", "ip"),
-    "sshd": ("ssh-agent", "ssh-add"),
+    "sshd": ("ssh", "ssh-agent", "ssh-add"),
 }
 """Commands that show a need when a test starts them."""
 PREFERENCES = ("PYTEST_ADDOPTS", "NO_COLOR", "FORCE_COLOR")

@@ -13,7 +13,7 @@ from sealcluster.core.errors import TerminalError
 from sealcluster.core.hosts.identity import AGENT, IDENTITY, OF_THIS_COMPUTER, Identity
 from sealcluster.core.ports import Credentials
 from sealcluster.core.ports.images import IDENTITY_TOKEN
-from sealcluster.readers import der, user_text
+from sealcluster.readers import user_text
 
 CREDENTIAL_KEYS = ("username", "password", "ssh-privatekey", "passphrase", "ssh-certificate", "become-password")
 """The keys of `kubernetes.io/basic-auth` and `kubernetes.io/ssh-auth`, plus three of our own."""
@@ -58,8 +58,7 @@ def text_of(data: Mapping[str, bytes], key: str, source: str) -> str:
     try:
         return data[key].decode()
     except UnicodeDecodeError as error:
-        remedy = der.how_to_convert(data[key], key) or "store UTF-8 text in it"
-        raise missing(source, f"its key {key!r} is not UTF-8 text", remedy) from error
+        raise missing(source, f"its key {key!r} is not UTF-8 text", user_text.CONVERT) from error
 
 
 def credentials(data: Mapping[str, bytes], source: str, version: str, agent: str | None = None) -> Credentials:

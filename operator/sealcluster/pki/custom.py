@@ -19,7 +19,6 @@ from sealcluster.core.errors import TerminalError
 from sealcluster.core.rotation.authorities import Pair, certificates, keys
 from sealcluster.pki.chains import Chain, extension, has_issued, parse_chain, to_pem
 from sealcluster.pki.keys import accept_public_key, key_pem, load_key, public_key_of, spki
-from sealcluster.readers import der
 
 SHORTEST_LIFE = timedelta(days=30)
 """An expired CA cannot be rotated, so people need time to get the next one."""
@@ -59,7 +58,7 @@ def read_custom(name: str, pair: Pair) -> CustomCA:
             _check_usage(name, certificate, chain[:depth])
             _check_encoding(name, certificate)
     except _MALFORMED:
-        remedy = der.how_to_convert(pair[0].encode()) or "export the CA and its issuers again, as X.509 certificates in PEM format"
+        remedy = "export the CA and its issuers again as X.509 certificates in PEM format, or convert a PKCS #7 bundle to that"
         raise refusal(name, "its certificate is not PEM, or is damaged", remedy) from None
     if len(to_pem(chain)) > _MAX_CHAIN_BYTES:
         raise refusal(name, "its chain is larger than 12 KiB", "leave out the root")

@@ -44,7 +44,7 @@ def empty_keys(text: str, kinds: Container[str] | None = None) -> list[EmptyKey]
 
     With `kinds`, only objects of these kinds are searched, without their status and the data of Secrets and ConfigMaps.
     """
-    documents = list(yaml.compose_all(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader)))
+    documents = list(yaml.compose_all(text, yaml.CSafeLoader))
     search = _Search(text)
     if kinds is not None:
         lists = [_fields(document).get("items") for document in documents]

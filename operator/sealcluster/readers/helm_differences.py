@@ -53,7 +53,7 @@ def in_values_file(text: str) -> list[Difference]:
     return [found for document in yaml.compose_all(text, _Loader) for found in comparison.differences(document, "values")]
 
 
-class _Loader(getattr(yaml, "CSafeLoader", yaml.SafeLoader)):  # type: ignore[misc]  # libyaml may be missing
+class _Loader(yaml.CSafeLoader):
     """Leaves the type of plain scalars open, so that they can be told from those with a tag."""
 
     def resolve(self, kind: type[yaml.Node], value: str | None, implicit: Any) -> str:

@@ -18,9 +18,6 @@ from sealcluster.readers.yaml_reader import MAX_DEPTH, MAX_NUMBER_LENGTH, NODE_S
 MAX_SIZE = 4 << 20
 """Expanded size, as `yaml_reader.MAX_SIZE`. The output of `status -o yaml` for 2,000 hosts needs about half of it."""
 
-_Loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
-"""libyaml's parser is ten times as fast as Python's, which is too slow to count the values of a large file."""
-
 _TAG = "tag:yaml.org,2002:"
 _TEXTS = {"str", "timestamp", "value", "merge"}
 _TEXT_FIELDS = {"data", "stringData", "binaryData", "command", "passwd", "pkPasswd"}
@@ -51,7 +48,7 @@ def load(text: str) -> list[Any]:
     gc.disable()  # the nodes of a large file have no cycles, and looking for some would double the time
     try:
         _check_limits(text)
-        documents = [_value(node, "") for node in yaml.compose_all(text, _Loader)]
+        documents = [_value(node, "") for node in yaml.compose_all(text, yaml.CSafeLoader)]
     except yaml.MarkedYAMLError as error:
         raise _syntax_error(text, error) from None
     except (yaml.YAMLError, UnicodeError):
@@ -112,7 +109,7 @@ def _check_limits(text: str) -> None:
     unfinished = [_Extent()]
     anchors: dict[str, _Extent | None] = {}
     total = 0
-    for event in yaml.parse(text, _Loader):
+    for event in yaml.parse(text, yaml.CSafeLoader):
         if isinstance(event, yaml.ScalarEvent):
             done = _Extent(NODE_SIZE + len(event.value), 1, event.anchor)
             total += done.size

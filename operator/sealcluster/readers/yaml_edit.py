@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import json
 import re
 from collections.abc import Iterator, Mapping
@@ -17,25 +16,18 @@ Changes = Mapping[int, Mapping[str, str | int]]
 _Edit = tuple[int, int, str]
 """Start and end of a part of the text, and what takes its place."""
 
-_Loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 _BREAK = re.compile("\r\n|[\r\n\x85\u2028\u2029]")
 """What YAML counts as the end of a line."""
-_ENCODINGS = (
-    (codecs.BOM_UTF32_LE, "utf-32-le"),  # begins like the mark of UTF-16
-    (codecs.BOM_UTF32_BE, "utf-32-be"),
-    (codecs.BOM_UTF16_LE, "utf-16-le"),
-    (codecs.BOM_UTF16_BE, "utf-16-be"),
-)
 _INDIRECT = "a value to change is shared by an anchor, or is not written plainly"
 
 
 def with_images_changed(data: bytes, changes: Changes, cluster: int = 0) -> bytes:
     """Return a readable file with these changes in one of its SealClusters. Raises ValueError if that would change anything else."""
-    encoding = next((name for mark, name in _ENCODINGS if data.startswith(mark)), "utf-8")
+    encoding = json.detect_encoding(data)
     text = data.decode(encoding)
     plain = user_text.plain(text)
     expected = _expected(plain, changes, cluster)
-    nodes = [node for document in yaml.compose_all(plain, _Loader) for node in _clusters(document)]
+    nodes = [node for document in yaml.compose_all(plain, yaml.CSafeLoader) for node in _clusters(document)]
     if cluster >= len(nodes):  # a merge key brings its kind
         raise ValueError(_INDIRECT)
     entries = _child(_child(nodes[cluster], "spec"), "images").value

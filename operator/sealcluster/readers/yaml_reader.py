@@ -90,7 +90,7 @@ def _check_nodes(text: str, most: int) -> None:
             raise LimitExceeded("contains too many values", None)
 
 
-class _ManifestLoader(getattr(yaml, "CSafeLoader", yaml.SafeLoader)):  # type: ignore[misc]  # libyaml may be missing
+class _ManifestLoader(yaml.CSafeLoader):
     """Keeps as text what only Python's YAML would convert: dates, a bare equals sign, and numbers in base 60 such as 22:22."""
 
     def construct_object(self, node: yaml.Node, deep: bool = False) -> Any:

@@ -155,9 +155,9 @@ def _is_usual(file: Path) -> bool:
 def _values(name: str, file: Path, user: str, port: int) -> Values:
     program = shutil.which("ssh")
     if program is None:
-        from sealcluster.ssh.config_without_ssh import read_values  # noqa: PLC0415 - asyncssh is slow to load
-
-        return read_values(name, file, user, port) if file.is_file() else {}
+        if any(settings_in(file)):  # ignoring a ProxyJump or a HostName could lead to another machine
+            raise unreadable(file, "that needs the program ssh, which is not installed", "install OpenSSH's client, or move the file away")
+        return {}
     if file.is_file():
         _refuse_carriage_returns(file)
     words = [*(("-l", user) if user else ()), *(("-p", str(port)) if port else ()), "--", name]

@@ -1,8 +1,9 @@
-"""Wherever a certificate or key arrives in a binary format, the error has a command with which the real openssl makes PEM of it."""
+"""Wherever a certificate or key arrives in a binary format, the error says to convert it, and the manual's command does that."""
 
 import base64
 import re
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -16,15 +17,21 @@ from sealcluster.pki.custom import read_custom
 from sealcluster.wiring import read_certificates
 from simulator.custom_cas import ROOT
 
+MANUAL = (Path(__file__).parents[3] / "docs/custom-ca.md").read_text()
 EXPORTS = {
-    "ca.cer": ("x509 -in ca.pem -outform der", "ca.pem"),
-    "ca.p7b": ("crl2pkcs7 -nocrl -certfile ca.pem -outform der", "ca.pem"),
-    "ca.pfx": ("pkcs12 -export -in ca.pem -inkey key.pem -passout pass:", "ca.pem"),
-    "old.pfx": ("pkcs12 -export -legacy -in ca.pem -inkey key.pem -passout pass:", "ca.pem"),
-    "key.p8": ("pkcs8 -topk8 -in key.pem -outform der -passout pass:", "key.pem"),
-    "key.der": ("pkey -in key.pem -outform der", "key.pem"),
+    "ca.cer": ("x509 -in ca.pem -outform der", "binary certificate", "ca.pem"),
+    "ca.p7b": ("crl2pkcs7 -nocrl -certfile ca.pem -outform der", "binary bundle", "ca.pem"),
+    "ca.pfx": ("pkcs12 -export -in ca.pem -inkey key.pem -passout pass:", "certificates of an archive", "ca.pem"),
+    "old.pfx": ("pkcs12 -export -legacy -in ca.pem -inkey key.pem -passout pass:", "certificates of an archive", "ca.pem"),
+    "key.p8": ("pkcs8 -topk8 -in key.pem -outform der -passout pass:", "binary key", "key.pem"),
+    "key.der": ("pkey -in key.pem -outform der", "binary key", "key.pem"),
 }
-"""By file, the arguments of openssl that export it, and the PEM file that it stands for."""
+"""By file, the arguments of openssl that export it, its row in the manual, and the PEM file that it stands for."""
+
+
+def convert(folder, name, row, export):
+    (command,) = re.findall(rf"(?m)^\| {row}.* `(openssl .*)` \|$", MANUAL)
+    run(command.replace("FILE", name) + (" -legacy" if "-legacy" in export else ""), folder)
 
 
 def as_option(file):
@@ -48,20 +55,21 @@ def run(command, folder):
 def folder(request, tmp_path_factory):
     made = tmp_path_factory.mktemp("exports")
     run(f"openssl req -x509 -newkey {request.param} -nodes -keyout key.pem -out ca.pem -subj /CN=company", made)
-    for name, (arguments, _) in EXPORTS.items():
+    for name, (arguments, *_) in EXPORTS.items():
         run(f"openssl {arguments} -out {name}", made)
     return made
 
 
 @pytest.mark.parametrize("name", EXPORTS)
 @pytest.mark.parametrize("read", [as_option, read_certificates, in_secret, in_manifest])
-def test_the_command_in_the_error_gives_a_file_that_is_taken(folder, read, name):
+def test_the_command_in_the_manual_gives_a_file_that_is_taken(folder, read, name):
     with pytest.raises(TerminalError) as refused:
         read(folder / name)
-    (command,) = re.findall(r"convert it to PEM: (.*FILE\.pem)", f"{refused.value.message}\n{refused.value.remedy}")
-    run(command.replace("FILE", name), folder)
+    assert "PEM" in f"{refused.value.message} {refused.value.remedy}"
+    export, row, original = EXPORTS[name]
+    convert(folder, name, row, export)
     converted = read(folder / f"{name}.pem")
-    assert read(folder / EXPORTS[name][1]) in converted
+    assert read(folder / original) in converted
     assert converted.count("-----BEGIN") == 1, "a key must not get among the certificates"
 
 
@@ -76,24 +84,24 @@ def from_secret(folder):
 
 @pytest.mark.parametrize("read", [from_directory, from_secret])
 @pytest.mark.parametrize(
-    ("name", "export", "label"),
+    ("name", "export", "label", "row"),
     [
-        ("ca.crt", "crl2pkcs7 -nocrl -certfile ca.crt", b"CERTIFICATE"),
-        ("ca.crt", "crl2pkcs7 -nocrl -certfile ca.crt", b"PKCS7"),
-        ("ca.crt", "pkcs12 -export -in ca.crt -inkey ca.key -passout pass:", b""),
-        ("ca.key", "pkcs12 -export -in ca.crt -inkey ca.key -passout pass:", b""),
-        ("ca.crt", "pkcs12 -export -legacy -in ca.crt -inkey ca.key -passout pass:", b""),
-        ("ca.key", "pkcs12 -export -legacy -in ca.crt -inkey ca.key -passout pass:", b""),
+        ("ca.crt", "crl2pkcs7 -nocrl -certfile ca.crt", b"CERTIFICATE", "bundle as text"),
+        ("ca.crt", "crl2pkcs7 -nocrl -certfile ca.crt", b"PKCS7", "bundle as text"),
+        ("ca.crt", "pkcs12 -export -in ca.crt -inkey ca.key -passout pass:", b"", "certificates of an archive"),
+        ("ca.key", "pkcs12 -export -in ca.crt -inkey ca.key -passout pass:", b"", "key of an archive"),
+        ("ca.crt", "pkcs12 -export -legacy -in ca.crt -inkey ca.key -passout pass:", b"", "certificates of an archive"),
+        ("ca.key", "pkcs12 -export -legacy -in ca.crt -inkey ca.key -passout pass:", b"", "key of an archive"),
     ],
 )
-def test_what_a_windows_ca_hands_out_is_taken_after_the_printed_command(tmp_path, read, name, export, label):
+def test_what_a_windows_ca_hands_out_is_taken_after_the_command_in_the_manual(tmp_path, read, name, export, label, row):
     for file, text in zip(("ca.crt", "ca.key"), ROOT.pair, strict=True):
         (tmp_path / file).write_text(text)
     run(f"openssl {export} -out exported", tmp_path)
     (tmp_path / name).write_bytes((tmp_path / "exported").read_bytes().replace(b"PKCS7-----", label + b"-----\r"))
     with pytest.raises(TerminalError) as refused:
         read(tmp_path)
-    (command,) = re.findall(r"openssl .*FILE\.pem", f"{refused.value.message}\n{refused.value.remedy}")
-    run(command.replace("FILE", name), tmp_path)
+    assert "PEM" in f"{refused.value.message} {refused.value.remedy}"
+    convert(tmp_path, name, row, export)
     (tmp_path / f"{name}.pem").replace(tmp_path / name)
     read(tmp_path)

@@ -65,7 +65,7 @@ def test_recovered_records_need_no_files_and_still_know_whose_ca_it_is(cli, tmp_
         ({}, "not a directory with a CA"),
         ({"ca.crt": FIRST.pair[0]}, "ca.key"),
         ({"etcd.crt": FIRST.pair[0], "etcd.key": NEXT.pair[1]}, "belongs to none"),
-        ({"ca.crt": "0\x82\x01\x000\x82\x01\x00", "ca.key": FIRST.pair[1]}, "x509 -inform der"),
+        ({"ca.crt": "0\x82\x01\x000\x82\x01\x00", "ca.key": FIRST.pair[1]}, "convert a binary certificate or key to PEM"),
         ({"front-proxy-ca.crt": FIRST.pair[0]}, "kubeadm's name"),
     ],
 )

@@ -70,6 +70,7 @@ WAYS = {
 
 
 @pytest.mark.parametrize(("config", "has_password"), WAYS.values(), ids=WAYS)
+@pytest.mark.sshd
 def test_self_management_with_a_key_that_was_only_found_is_refused_before_anything_is_touched(desk, config, has_password):
     if config:
         configure(desk, config)
@@ -78,6 +79,7 @@ def test_self_management_with_a_key_that_was_only_found_is_refused_before_anythi
     assert not (desk.state / "default/cluster.yaml").exists()
 
 
+@pytest.mark.sshd
 def test_only_the_named_key_enters_the_cluster_whoever_works_on_it_later(desk, own):
     succeeds(desk(*RUN, "--self-managed", *desk.key))
     own.pass_time(60)
@@ -89,6 +91,7 @@ def test_only_the_named_key_enters_the_cluster_whoever_works_on_it_later(desk, o
     assert keys_inside(desk) == {FOR_CLUSTER}
 
 
+@pytest.mark.sshd
 def test_the_named_key_also_takes_the_place_of_a_jump_hosts_key(desk, own):
     configure(desk, "Host 10.0.0.11\n  ProxyJump gate\nHost gate")
     succeeds(desk(*RUN, "--self-managed", *desk.key))
@@ -112,6 +115,7 @@ def test_a_pivot_needs_a_named_key_also_with_records_that_do_not_tell_its_origin
     assert keys_inside(desk) == {FOR_CLUSTER}
 
 
+@pytest.mark.sshd
 def test_a_stored_key_of_unknown_origin_is_refused_wherever_ssh_found_it(desk):
     (desk.folder / ".ssh/id_ed25519").rename(desk.folder / ".ssh/key-root")
     (desk.folder / ".ssh/config").write_text("Host 10.0.0.11\n  User root\n  IdentityFile ~/.ssh/key-%r\n")
@@ -140,6 +144,7 @@ def test_the_operator_inside_sends_no_credentials_to_a_new_host_that_ssh_refuses
     succeeds(desk("run", "--nodes", "10.0.0.12"))
 
 
+@pytest.mark.sshd
 def test_the_operator_inside_trusts_no_new_host_on_first_use_if_ssh_would_not(desk, own):
     succeeds(desk(*RUN, "--self-managed", *desk.key))
     machine, known, config = own.model.machine("b"), desk.folder / ".ssh/known_hosts", desk.folder / ".ssh/config"

@@ -66,6 +66,7 @@ def generated(cli, *words):
     return yaml.safe_load(done.out)["spec"]
 
 
+@pytest.mark.sshd
 def test_what_the_configuration_says_goes_into_the_spec(configured):
     spec = generated(configured, "--masters", "one", "--nodes", "two")
     assert spec["ssh"]["bastion"] == {"address": "gate.example.com", "port": 2200, "user": "door"}
@@ -73,6 +74,7 @@ def test_what_the_configuration_says_goes_into_the_spec(configured):
     assert found == [("10.0.0.11", None, {"user": "ops"}), ("two.example.com", 2222, {"user": "other"})]
 
 
+@pytest.mark.sshd
 def test_options_win_and_an_address_takes_only_an_entry_of_its_own(configured):
     spec = generated(configured, "--masters", "two", "-u", "me", "--port", "23", "--bastion", "10.0.0.1")
     assert (spec["ssh"]["user"], spec["ssh"]["bastion"], spec["hosts"][0].keys()) == (
@@ -101,10 +103,12 @@ def test_an_address_that_the_cluster_has_keeps_its_login(cli):
         (["--masters", "10.0.0.12", "--bastion", "a.example.com:23,ops@10.0.0.11"], {"address": "a.example.com", "port": 23}),
     ],
 )
+@pytest.mark.sshd
 def test_a_chain_of_jump_hosts_goes_into_the_spec(configured, words, first):
     assert generated(configured, *words)["ssh"]["bastion"] == {"address": "10.0.0.11", "user": "ops", "via": [first]}
 
 
+@pytest.mark.sshd
 def test_a_name_with_a_proxy_command_stays_and_the_command_is_not_written_down(configured):
     spec = generated(configured, "--masters", "piped", "--nodes", "behind-pipe")
     assert (spec["hosts"][0]["address"], spec["hosts"][1]["ssh"]["bastion"]["address"]) == ("piped", "piped")
@@ -120,12 +124,14 @@ def test_a_name_with_a_proxy_command_stays_and_the_command_is_not_written_down(c
         ("root@one", "pass the login name with --user"),
     ],
 )
+@pytest.mark.sshd
 def test_what_no_spec_can_hold_is_refused_by_name(configured, name, said):
     done = configured("gen", ROOTFS, "--masters", name)
     assert (done.code, said in done.err) == (2, True), done.err
 
 
 @pytest.mark.parametrize(("master", "nodes"), [("w1", "w2"), ("192.0.2.20:2201", "192.0.2.20:2202")])
+@pytest.mark.sshd
 def test_hosts_behind_one_address_are_told_apart_by_their_ports(configured, master, nodes):
     hosts = generated(configured, "--masters", f"{master},192.0.2.20:2203", "--nodes", nodes)["hosts"]
     assert [(host["address"], host["port"], host["forwarded"]) for host in hosts] == [
@@ -133,6 +139,7 @@ def test_hosts_behind_one_address_are_told_apart_by_their_ports(configured, mast
     ]
 
 
+@pytest.mark.sshd
 def test_a_jump_host_keeps_its_own_key_beside_the_key_option(configured):
     (configured.folder / "given").write_text("given key")
     words = ["run", ROOTFS, CNI, "--masters", "one", "--key", str(configured.folder / "given"), "--timeout", "5s"]
@@ -142,6 +149,7 @@ def test_a_jump_host_keeps_its_own_key_beside_the_key_option(configured):
     assert json.loads(secret["ssh-identity"])["keys"] == [str(configured.folder / name) for name in (".ssh/third", "given")]
 
 
+@pytest.mark.sshd
 def test_a_manifest_cannot_name_key_files(configured):
     manifest = configured("gen", ROOTFS, "--masters", "10.0.0.11").out
     secret = "---\nkind: Secret\nmetadata: {name: cli}\nstringData: {ssh-identity: x}\n"
@@ -149,6 +157,7 @@ def test_a_manifest_cannot_name_key_files(configured):
     assert (done.code, "remove the key ssh-identity" in done.err) == (2, True)
 
 
+@pytest.mark.sshd
 def test_each_host_and_the_jump_host_get_their_own_key(configured):
     configured("run", ROOTFS, CNI, "--masters", "one", "--nodes", "two", "--timeout", "5s")
     spec = yaml.safe_load((configured.state / "default/cluster.yaml").read_text())["spec"]
@@ -160,6 +169,7 @@ def test_each_host_and_the_jump_host_get_their_own_key(configured):
     assert [key(spec["ssh"]), key(spec["hosts"][1]["ssh"]), key(spec["ssh"]["bastion"])] == ["first key", "second key", "third key"]
 
 
+@pytest.mark.sshd
 def test_the_stored_passphrase_of_one_key_is_not_copied_to_another(configured):
     (configured.folder / "passphrase").write_text("of the first key")
     configured("run", ROOTFS, CNI, "--masters", "one", "--passphrase-file", str(configured.folder / "passphrase"), "--timeout", "5s")
@@ -208,6 +218,7 @@ def test_a_cluster_behind_one_address_is_created_and_grows(cli):
     assert ("https://10.0.0.11:6443" in printed.out, "sealcluster proxy default" in printed.err) == (True, True)
 
 
+@pytest.mark.sshd
 def test_pivot_warns_of_what_the_operator_will_lack(cli):
     cli.machines("a")
     assert cli.run().code == 0

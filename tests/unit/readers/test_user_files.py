@@ -26,10 +26,10 @@ def test_joined_files_lose_every_byte_order_mark():
     ("data", "says"),
     [
         (b"a\n" + TEXT.encode("cp1252"), "line 2 is not UTF-8 text"),
-        (TEXT.encode("utf-16-le"), "UTF-16 without a byte order mark"),
+        (TEXT.encode() + bytes(512), "not a text file"),
         (b"a" * (user_text.MAX_BYTES + 1), "longer than 4 MiB"),
     ],
-    ids=["Windows-1252", "no mark", "too long"],
+    ids=["Windows-1252", "zeros after a crash", "too long"],
 )
 def test_other_bytes_are_refused_with_the_cause(data, says):
     with pytest.raises(ValueError, match=says):

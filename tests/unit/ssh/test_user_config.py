@@ -1,4 +1,4 @@
-"""~/.ssh/config is read as OpenSSH reads it, with `ssh` and without."""
+"""~/.ssh/config is read as OpenSSH reads it."""
 
 import getpass
 
@@ -10,12 +10,6 @@ from sealcluster.ssh.user_config import HostConfig, host_config
 
 HOST = "Host m1\n  HostName 192.0.2.11\n  User ubuntu\n"
 M1 = HostConfig("192.0.2.11", "ubuntu")
-
-
-@pytest.fixture(params=[pytest.param("with ssh", marks=pytest.mark.sshd), "without ssh"])
-def _both(request, monkeypatch):
-    if request.param == "without ssh":
-        monkeypatch.setenv("PATH", "")
 
 
 @pytest.fixture
@@ -42,19 +36,19 @@ FILES = {
 }
 
 
-@pytest.mark.usefixtures("_both")
+@pytest.mark.sshd
 @pytest.mark.parametrize("content", FILES.values(), ids=FILES)
 def test_forms_that_openssh_reads(read, content):
     assert read(content) == M1
 
 
-@pytest.mark.usefixtures("_both")
+@pytest.mark.sshd
 def test_the_local_user_counts_only_if_the_file_names_it(read):
     assert read("Host m1\n  Port 23\nHost other\n  User x\n") == HostConfig("m1", port=23)
     assert read(f"Host m1\n  User {getpass.getuser()}\n").user == getpass.getuser()
 
 
-@pytest.mark.usefixtures("_both")
+@pytest.mark.sshd
 def test_keys_certificates_and_the_agent(read, tmp_path):
     for name in ("ubuntu key", "agent.pub", "cert"):
         (tmp_path / name).touch()
@@ -63,24 +57,30 @@ def test_keys_certificates_and_the_agent(read, tmp_path):
     assert found == Identity((f"{tmp_path}/ubuntu key", f"{tmp_path}/agent.pub"), (f"{tmp_path}/cert",), only=True, agent="/run/agent")
 
 
-@pytest.mark.usefixtures("_both")
+@pytest.mark.sshd
 def test_a_proxy_command_gets_the_user_and_port_of_the_connection(read):
     assert read(f"{HOST}  ProxyCommand connect %r@%h %p %n\n", "ops", 2222).command == "connect ops@192.0.2.11 2222 m1"
 
 
-@pytest.mark.usefixtures("_both")
+@pytest.mark.sshd
 def test_a_file_that_includes_itself_is_refused(read, tmp_path):
     with pytest.raises(TerminalError, match=r"(?i)recursive|includes itself"):
         read(f"Include {tmp_path}/config\n{HOST}")
 
 
 @pytest.mark.sshd
-def test_a_byte_order_mark_never_leads_to_another_host(read, monkeypatch):
+def test_a_byte_order_mark_never_leads_to_another_host(read):
     content = f"Host nas\n  HostName 192.0.2.99\n{HOST}".encode("utf-8-sig")
     with pytest.raises(TerminalError, match="byte order mark"):
         read(content)
+
+
+def test_without_ssh_no_setting_is_ignored_in_silence(read, monkeypatch):
     monkeypatch.setenv("PATH", "")
-    assert read(content) == M1
+    assert read("# nothing yet\n") == HostConfig("m1")
+    with pytest.raises(TerminalError, match="needs the program ssh") as refused:
+        read("Host m1\n  ProxyJump gate\n")
+    assert "install OpenSSH's client" in refused.value.remedy
 
 
 @pytest.mark.sshd
@@ -89,5 +89,6 @@ def test_a_file_that_ssh_takes_for_one_comment_is_refused(read):
         read(f"# lab\n{HOST}".replace("\n", "\r"))
 
 
+@pytest.mark.sshd
 def test_a_proxy_command_keeps_what_the_shell_reads(read):
     assert read(f"{HOST}  ProxyCommand ~/connect 'a b' $ZONE %h | cat\n").command == "~/connect 'a b' $ZONE 192.0.2.11 | cat"

@@ -26,7 +26,7 @@ from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.hosts.identity import IDENTITY
 from sealcluster.core.kubeadm.api_server_files import check_text
 from sealcluster.pki.custom import read_custom
-from sealcluster.readers import der, helm_differences, yaml_edit
+from sealcluster.readers import helm_differences, yaml_edit
 from sealcluster.readers.empty_keys import NO_SPACE, empty_keys, glued_name
 from sealcluster.rules.kubeadm.spec_doubts import spec_doubts
 
@@ -227,13 +227,11 @@ def _data(document: Mapping[str, Any], source: str) -> dict[str, str]:
         )
     decoded = {}
     for key, value in _texts(document, encoded, source).items():
-        content = b""
         try:
-            content = base64.b64decode("".join(value.split()), validate=True)
-            decoded[key] = content.decode()
+            decoded[key] = base64.b64decode("".join(value.split()), validate=True).decode()
         except ValueError:
             # The decoder's own message would quote the value, which may be secret.
-            remedy = der.how_to_convert(content, key) or f"put plain text under {plain}"
+            remedy = f"put plain text under {plain}, and certificates and keys as PEM"
             raise invalid_spec(f"reading {source}: its {encoded} is not base64-encoded text", remedy) from None
     data = decoded | _texts(document, plain, source)
     if document["kind"] == "Secret" and IDENTITY in data:

@@ -57,7 +57,7 @@ def _texts(spec: SealClusterSpec, referenced: _Referenced) -> dict[str, str]:
 def _folded_texts(manifest: str) -> frozenset[str]:
     """Returns the unquoted texts that have fewer lines than in the file. Tools wrap quoted ones without changing them."""
     folded = set()
-    for token in yaml.scan(manifest, getattr(yaml, "CSafeLoader", yaml.SafeLoader)):
+    for token in yaml.scan(manifest, yaml.CSafeLoader):
         if not isinstance(token, yaml.ScalarToken):
             continue
         written = manifest[token.start_mark.index : token.end_mark.index]

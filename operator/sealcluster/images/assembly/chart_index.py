@@ -76,7 +76,7 @@ class _Reader:
     """Builds the wanted values from the events of a YAML parser. Numbers stay texts, so the version 1.10 is not 1.1."""
 
     def __init__(self, text: bytes) -> None:
-        self._events: Iterator[yaml.Event] = yaml.parse(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+        self._events: Iterator[yaml.Event] = yaml.parse(text, yaml.CSafeLoader)
         self._anchors: dict[str | None, object] = {}
         self._kept = 0
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import hashlib
 import zlib
 from collections.abc import Callable, Iterator
@@ -79,21 +80,14 @@ def open_layer(
 
 
 def _gunzip(source: _Source, what: str) -> Iterator[bytes]:
-    inflater = zlib.decompressobj(31)
-    pending = b""
     try:
-        while data := pending or source.read(256 << 10):
-            if inflater.eof:
-                if not data.strip(b"\0"):
-                    pending = b""
-                    continue  # padding after the last member
-                inflater = zlib.decompressobj(31)
-            yield inflater.decompress(data, CHUNK)
-            pending = inflater.unused_data if inflater.eof else inflater.unconsumed_tail
-    except zlib.error:
+        with gzip.GzipFile(fileobj=cast(BinaryIO, source), mode="rb") as reader:
+            while data := reader.read(CHUNK):
+                yield data
+    except (gzip.BadGzipFile, zlib.error):
         raise ImageCorrupt(f"reading {what}: the gzip stream is corrupt") from None
-    if not inflater.eof:
-        raise ImageCorrupt(f"reading {what}: the gzip stream is truncated")
+    except EOFError:
+        raise ImageCorrupt(f"reading {what}: the gzip stream is truncated") from None
 
 
 def _unzstd(source: _Source, what: str) -> Iterator[bytes]:
