@@ -1,10 +1,11 @@
-"""Small asyncio helpers: a clock for intervals, the decisive error of a group, and coalesced calls."""
+"""Small asyncio helpers: a clock for intervals, the decisive error of a group, coalesced calls, and reads that may hang."""
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from typing import Any
 
 from sealcluster.core.errors import Fenced, SealError
 
@@ -89,3 +90,33 @@ class Coalesced:
             async with asyncio.timeout(PATIENCE):
                 await running.wait()
         return self._running is not running
+
+
+class SharedRead:
+    """Runs one read at a time in a task of its own, so that callers who have an earlier result need not wait for a source that hangs."""
+
+    def __init__(self, read: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        self._read = read
+        self._task: asyncio.Task[None] | None = None
+        self._began = 0.0
+
+    async def __call__(self, *, to_the_end: bool) -> None:
+        """Begin the read unless it is under way, and wait for it: to its end, or until `PATIENCE` after its beginning.
+
+        Raises its error, also that of a read which has failed after its callers had left.
+        """
+        if self._task is not None and self._task.done():
+            ended, self._task = self._task, None
+            ended.result()
+        if self._task is None:
+            self._task, self._began = asyncio.create_task(self._read()), monotonic()
+        task = self._task
+        await asyncio.wait({task}, timeout=None if to_the_end else max(0.0, self._began + PATIENCE - monotonic()))
+        if task.done():
+            task.result()
+
+    def cancel(self) -> None:
+        """End the read that is under way, so that it stores nothing."""
+        if self._task is not None:
+            self._task.cancel()
+            self._task = None

@@ -279,6 +279,7 @@ class Engine:
             await asyncio.gather(*background, return_exceptions=True)
             await self._scheduler.stop()
             await self._background.stop()
+            self._observer.stop()
             await self._sources.release()
             if self._scheduler.fenced is None:
                 await self._failure_log.flush()

@@ -6,8 +6,8 @@ stand in one place, and no phase can forget them:
 - A change on a host is a job: a script that runs there on its own, and whose result the host keeps in a journal. If the operator restarts
   or SSH breaks, we attach to the job that still runs instead of starting it a second time.
 - Each job carries our fencing number, which every new operator raises. A host refuses a lower number than it has seen, so an operator
-  that was replaced and does not know it yet can do no harm. The cluster's API has no such number, so each change that an action makes
-  there first reads the state record.
+  that was replaced and does not know it yet can do no harm. The cluster's API, BMCs, the S3 store and the manager's Secrets have no
+  such number, so each change there first reads the state record.
 - A step that destroys data is refused unless its action was planned with an authorisation for this very loss on this very machine. A bug
   in a phase, or another machine behind a known address, then ends in an error instead of a wiped disk.
 
@@ -121,6 +121,10 @@ class Executor:
         """Apply `change` to the cluster's state record, store the result, and return it."""
         return await self._state_store.update(change)
 
+    async def _demand_no_takeover(self) -> None:
+        """Raise Fenced if another operator has taken over. It stands before each change whose receiver knows no fencing number."""
+        await await_confirmation(self._confirm_holder)
+
     # --- hosts -------------------------------------------------------------------------------------------------
     async def run(self, host: str, job: Job, *, reason: Reason, ends_action: bool = False) -> JobResult:
         """Run a job on a host and wait for its result. If the job already runs there, wait for that attempt instead.
@@ -228,7 +232,7 @@ class Executor:
         if not is_ours or planned_on.fence >= state.fence:
             return
         if current is None or current.fence < state.fence:
-            current = await self.hold(host)
+            current = await self.fence_and_observe(host)
         if current is None:
             text = f"observing {host} before the first change: it does not answer"
             raise TransientError(text, reason=Reason.HOST_UNREACHABLE, host=host)
@@ -242,6 +246,7 @@ class Executor:
 
         This is not run as a job, because such a host may have neither a journal nor a fencing number. Installing twice does no harm.
         """
+        await self._demand_no_takeover()
         result = await self._observer.port(host).install(installation)
         if result.rc == 0:
             return
@@ -347,7 +352,7 @@ class Executor:
         await observer.api.observe()
         return observer.view({})
 
-    async def hold(self, host: str) -> HostFacts | None:
+    async def fence_and_observe(self, host: str) -> HostFacts | None:
         """Show a host our fencing number, and return its facts from after that, when no earlier operator can start anything there."""
         await self.run(host, fence_job(self._state_store.state.fence), reason=Reason.HOST_CHANGE_FAILED)
         await self._observer.hosts.observe(host)
@@ -360,6 +365,7 @@ class Executor:
 
     async def switch(self, host: str, system: System, power: Power) -> None:
         """Power a machine on or off through the host's BMC."""
+        await self._demand_no_takeover()
         await self._with_bmc(host, lambda bmc: self._observer.ports.bmcs.switch(bmc, system, power), cuts=power is Power.OFF)
 
     async def _with_bmc(self, host: str, call: Callable[[BmcTarget], Awaitable[T]], *, cuts: bool = False) -> T:
@@ -378,6 +384,7 @@ class Executor:
 
     async def create_pki(self, pki: PKI) -> None:
         """Store the CAs of a new cluster, then record that they exist, so that lost ones are never silently replaced by new ones."""
+        await self._demand_no_takeover()
         await self._management.create_pki(pki)
         await self._state_store.update(lambda state: replace(state, pki_created=True))
 
@@ -393,11 +400,13 @@ class Executor:
 
     async def save_kubeconfig(self, text: str) -> None:
         """Publish the administrator's kubeconfig where the manager keeps its records."""
+        await self._demand_no_takeover()
         await self._management.save_kubeconfig(text)
 
     # --- the S3 store ----------------------------------------------------------------------------------------------
     async def save_backup(self, host: str, snapshot: Snapshot, records: Records) -> None:
         """Stream a snapshot of etcd from a host to the S3 store, together with the records that a rebuild needs."""
+        await self._demand_no_takeover()
         observer = self._observer
         cluster_id = self._state_store.state.cluster_id
         target = await observer.backup_store.target(observer.in_force, cluster_id)
@@ -408,6 +417,7 @@ class Executor:
     async def delete_backups(self, names: Sequence[str]) -> None:
         """Delete these backups from the S3 store, if the action is authorised to."""
         self._demand_authorisation(Loss.BACKUPS, "")
+        await self._demand_no_takeover()
         target = await self._observer.backup_store.target(self._observer.in_force, self._state_store.state.cluster_id)
         self._observer.backup_store.note_locked(await self._backups.delete(target, names))
         await self._observer.observe_backups()
@@ -454,7 +464,7 @@ class Executor:
 
         The state record is read first, because that can take a minute, in which somebody may power the host on.
         """
-        await await_confirmation(self._confirm_holder)
+        await self._demand_no_takeover()
         if not await is_off():
             return None
         return await self._observer.workload().free_node(node.name, node.uid, taint)

@@ -73,6 +73,11 @@ class Observer(Knowledge):
         if self.records.lacks_file_of_api_server:
             await self.records.load()
 
+    def stop(self) -> None:
+        """End the reads of the management API that go on beside the passes."""
+        self.records.stop()
+        self.secrets.stop()
+
     async def observe_backups(self) -> None:
         """List the cluster's backups in the S3 store. This is apart from `observe_all`, so that a slow store delays nothing else."""
         await self.backup_store.observe(self.in_force, self.state.cluster_id)

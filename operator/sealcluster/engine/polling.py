@@ -161,15 +161,14 @@ class Polling:
             await self.observer.hosts.observe_many(sorted(self._hosts_to_probe(now)))
             await self.observer.api.observe()  # nothing else is going on that could wait for this
             return
-        if report.ready:
-            await self.refresh(records=self._records_due(view))
-            return
-        if refresh_is_due and self.scheduler.idle and not self.settling(now):
-            await self.refresh()
+        if report.ready or (refresh_is_due and self.scheduler.idle and not self.settling(now)):
+            if not report.ready or self._records_due(view):
+                await self.observer.records.poll()
+            await self.refresh(records=False)
             return
         awaits_a_ca = any(problem.reason is Reason.CUSTOM_CA_REFUSED for problem in report.problems)
         if view.problems or awaits_a_ca:
-            await self.observer.records.load()
+            await self.observer.records.poll()
         known = self.observer.observations
         recent = {name for name, seen in known.items() if now - seen.observed_at < SLOW_POLL}
         watched = watched_hosts(view, plans, recent)

@@ -23,6 +23,7 @@ FIELD_MANAGER = "sealcluster"
 MERGE_PATCH = "application/merge-patch+json"
 JSON_PATCH = "application/json-patch+json"
 APPLY_PATCH = "application/apply-patch+yaml"
+OBJECT_METADATA = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json"
 ONLY_METADATA = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json"
 """Asks for a list whose items have nothing but their metadata, from a server that can do that."""
 MOST_PAGES = 400
@@ -71,6 +72,11 @@ class KubeClient:
         """The object; None if it does not exist."""
         answer = await self._send("GET", resource, namespace, name, accept=(404,))
         return None if answer.status == 404 else _object(answer, f"getting {resource.kind} {name}")
+
+    async def version(self, resource: Resource, name: str, namespace: str | None = None) -> str:
+        """The `resourceVersion` of the object, whose content is not fetched; empty if it does not exist."""
+        answer = await self._send("GET", resource, namespace, name, accept=(404,), answer_type=OBJECT_METADATA)
+        return "" if answer.status == 404 else str(_object(answer, f"getting {resource.kind} {name}")["metadata"]["resourceVersion"])
 
     async def pages(
         self, resource: Resource, namespace: str | None = None, *, labels: str = "", fields: str = "", page: int = PAGE, **how: Any

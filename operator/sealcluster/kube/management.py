@@ -63,8 +63,7 @@ class KubeManagement(PKIStore):
 
     async def state_version(self) -> str:
         """Return the version of the record, or "" if there is none."""
-        found = await self._find("state")
-        return "" if found is None else str(found["metadata"]["resourceVersion"])
+        return await self._client.version(SECRETS, f"{self._name}-state", self._namespace)
 
     async def save_state(self, record: StateRecord, version: str) -> str:
         """Save the record if `version` is still current, and return the new version. Version "" creates the record.

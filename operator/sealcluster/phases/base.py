@@ -148,7 +148,7 @@ class Executor(Protocol):
     async def switch(self, host: str, system: System, power: Power) -> None:
         """Order the host's BMC to change the power of this system."""
 
-    async def hold(self, host: str) -> HostFacts | None:
+    async def fence_and_observe(self, host: str) -> HostFacts | None:
         """Show the host our fencing number, so that no older operator can start anything there, then observe it."""
 
     @property

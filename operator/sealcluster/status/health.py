@@ -75,7 +75,7 @@ def detailed_conditions(
     return details
 
 
-def first_obstacle(view: ClusterView, details: Mapping[C, ConditionValue]) -> str:
+def why_not_ready(view: ClusterView, details: Mapping[C, ConditionValue]) -> str:
     """Name the first thing that prevents Ready although everything is applied; empty if nothing does. A refused spec is left out."""
     if view.network.faults:
         return f"the pod network: {view.network.fault}"

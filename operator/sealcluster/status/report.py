@@ -31,7 +31,7 @@ from sealcluster.rules.repair.diagnosis import diagnoses
 from sealcluster.status.add_ons import add_on_statuses, network_add_on_starts
 from sealcluster.status.causes import explained_timeout
 from sealcluster.status.conditions import HEALTH, Assessment, Cause, first_failing, summarize
-from sealcluster.status.health import detailed_conditions, first_obstacle, untested_hosts
+from sealcluster.status.health import detailed_conditions, untested_hosts, why_not_ready
 from sealcluster.status.masking import masked_action, masked_plan, masked_problems
 from sealcluster.status.problems import all_problems, first_blocker, is_only_down, with_remedy
 from sealcluster.status.progress import PhaseProgress, phase_progress, work_under_way
@@ -182,7 +182,7 @@ def make_report(
     # An add-on that starts counts as progress only if the Nodes are healthy, or wait for that very add-on as their pod network.
     is_explained = view.healthy or network_add_on_starts(view, plans)
     add_on_starts = finished and is_explained and details.get(C.GUESTS_APPLIED, ConditionValue.true()).reason is Reason.PROVISIONING
-    waiting_for = first_obstacle(view, details) if (settling or is_being_tested or add_on_starts) and not found else ""
+    waiting_for = why_not_ready(view, details) if (settling or is_being_tested or add_on_starts) and not found else ""
     # Retries that have not helped for that long must not hide that a request is not carried out.
     is_request_overdue = not running and any(phases[problem.phase].serves_requests for problem in overdue)
     assessment = Assessment(

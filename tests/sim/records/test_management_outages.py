@@ -1,6 +1,7 @@
 """The management API refuses, hangs or is slow. Repairs go on, and changes in the cluster's API wait for it without doing harm."""
 
 import asyncio
+from itertools import pairwise
 
 import pytest
 
@@ -52,6 +53,25 @@ def test_hosts_are_repaired(fault, value):
         await asyncio.sleep(300)
         setattr(sim.management, fault, value)
         await stopped_kubelets_are_started(sim, ["w1"], 240)
+
+    simulate(cluster(*HOSTS), scenario)
+
+
+@pytest.mark.parametrize(("fault", "value"), [("frozen", True), ("latency", 6)], ids=["frozen", "slow"])
+def test_reports_keep_their_pace_and_a_changed_secret_still_arrives(fault, value):
+    async def scenario(sim):
+        await sim.settled()
+        await asyncio.sleep(300)
+        setattr(sim.management, fault, value)
+        times = []
+        for _ in range(16):
+            last = sim.last
+            await until(lambda last=last: sim.last is not last, 200)
+            times.append(sim.model.now())
+        assert max(later - earlier for earlier, later in pairwise(times)) < 25
+        sim.management.frozen = False
+        sim.management.drop("Secret", "ssh")
+        await sim.until(lambda report: any(problem.reason is Reason.SECRET_MISSING for problem in report.problems))
 
     simulate(cluster(*HOSTS), scenario)
 

@@ -5,9 +5,9 @@ The spec describes a host. For one that has left the spec, its inventory entry d
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Generic, Protocol, TypeVar
 
 from sealcluster.api import BecomeMethod, Host, SealClusterSpec, SSHSettings
@@ -17,7 +17,7 @@ from sealcluster.core.errors import HostKeyMismatch, RefusedKey, SealError, Tran
 from sealcluster.core.ports import Bastion, Credentials, HostKeyPolicy, HostTarget, Management
 from sealcluster.core.state import StateRecord
 from sealcluster.core.state.hosts import FirstKey, InventoryEntry
-from sealcluster.engine.async_utils import monotonic
+from sealcluster.engine.async_utils import SharedRead, monotonic
 from sealcluster.engine.ports import Desired
 from sealcluster.render.fingerprint import fingerprint
 
@@ -30,7 +30,7 @@ V = TypeVar("V")
 class SecretCache:
     """Caches `Management.credentials` and `.text` for a few seconds, errors too.
 
-    So 2,000 hosts that share a Secret read it once. While the management API does not answer, the last values stay:
+    So 2,000 hosts that share a Secret read it once. While the management API refuses or hangs, the last values stay:
     hosts can be reached without it.
     """
 
@@ -51,6 +51,11 @@ class SecretCache:
         self._credentials.forget()
         self._texts.forget()
 
+    def stop(self) -> None:
+        """End the reads that nobody waits for any more."""
+        self._credentials.stop()
+        self._texts.stop()
+
 
 class _Cache(Generic[K, V]):
     """Caches values for `CACHE_SECONDS`. Concurrent requests for a value share one read."""
@@ -58,21 +63,14 @@ class _Cache(Generic[K, V]):
     def __init__(self, read: Callable[[K], Awaitable[V]]) -> None:
         self._read = read
         self._known: dict[K, tuple[float, V | SealError]] = {}
-        self._reading: dict[K, asyncio.Event] = {}
+        self._reading: dict[K, SharedRead] = {}
 
     async def get(self, key: K) -> V:
         """Return the value, or raise the error of its last read."""
-        while not self._is_fresh(key):
-            under_way = self._reading.get(key)
-            if under_way is not None:
-                await under_way.wait()  # then check again: that reader may have been cancelled
-                continue
-            self._reading[key] = asyncio.Event()
-            try:
-                outcome = await self._outcome(key)
-                self._known[key] = (monotonic(), outcome)
-            finally:
-                self._reading.pop(key).set()
+        if not self._is_fresh(key):
+            read = self._reading.setdefault(key, SharedRead(partial(self._refresh, key)))
+            has_outcome = key in self._known and not isinstance(self._known[key][1], TransientError)
+            await read(to_the_end=not has_outcome)
         _, outcome = self._known[key]
         if isinstance(outcome, SealError):
             raise outcome
@@ -88,6 +86,15 @@ class _Cache(Generic[K, V]):
     def forget(self) -> None:
         """Read everything again at the next request."""
         self._known = {key: (float("-inf"), value) for key, (_, value) in self._known.items()}
+
+    def stop(self) -> None:
+        """End the reads that are under way."""
+        for read in self._reading.values():
+            read.cancel()
+
+    async def _refresh(self, key: K) -> None:
+        outcome = await self._outcome(key)
+        self._known[key] = (monotonic(), outcome)
 
     async def _outcome(self, key: K) -> V | SealError:
         """Read a value, and return it or the error. After a transient error, the last definite outcome stays."""

@@ -15,6 +15,7 @@ from sealcluster.api import DeletionPolicy
 from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.kubeadm.api_server_files import check_text, is_on_hosts
 from sealcluster.core.plan import Problem
+from sealcluster.engine.async_utils import SharedRead
 from sealcluster.engine.hosts.connections import ssh_secrets
 from sealcluster.engine.keys.custom_cas import observe_custom_cas
 from sealcluster.engine.keys.observed_certificates import check_certificates
@@ -31,6 +32,7 @@ class RecordObserver:
         self._known = known
         self._unreadable_records: tuple[Problem, ...] = ()
         self._unreadable_texts: dict[tuple[str, str, str], TerminalError] = {}
+        self._routine = SharedRead(self._load)
 
     @property
     def lacks_file_of_api_server(self) -> bool:
@@ -38,10 +40,20 @@ class RecordObserver:
         return not self._unreadable_texts.keys().isdisjoint(self._known.in_force.spec.api_server_places().values())
 
     async def load(self) -> None:
-        """Load the CAs, the kubeconfig, and the referenced Secrets and ConfigMaps.
+        """Load the CAs, the kubeconfig, and the referenced Secrets and ConfigMaps, because the spec or the records have changed."""
+        self.stop()  # that read may bring what was there before the change
+        await self._load()
 
-        A terminal error is kept in `problems`. After a transient one, what was read last stays.
-        """
+    async def poll(self) -> None:
+        """Load the records as a matter of routine. If the management API is slow or hangs, that goes on beside the passes."""
+        await self._routine(to_the_end=False)
+
+    def stop(self) -> None:
+        """End a routine load that is under way."""
+        self._routine.cancel()
+
+    async def _load(self) -> None:
+        """Read everything. A terminal error is kept in `problems`. After a transient one, what was read last stays."""
         try:
             former_pki = self._known.pki
             self._known.pki = await self._known.ports.management.load_pki()

@@ -99,7 +99,7 @@ async def ensure_no_etcd_job(context: Context, host: HostView) -> None:
     """
     if host.facts is None:
         return
-    facts = await context.executor.hold(host.name)
+    facts = await context.executor.fence_and_observe(host.name)
     if facts is None:
         return
     for job in facts.jobs.values():
