@@ -75,7 +75,15 @@ class FakeKube:
         self.store.kinds[kind.plural] = kind
 
     async def request(
-        self, method: str, url: str, *, doing: str, content_type: str = "application/json", body: Any = None, seconds: float = 30.0
+        self,
+        method: str,
+        url: str,
+        *,
+        doing: str,
+        content_type: str = "application/json",
+        body: Any = None,
+        seconds: float = 30.0,
+        answer_type: str = "",
     ) -> ApiResponse:
         """Handle one request."""
         await asyncio.sleep(self.latency)
@@ -89,6 +97,8 @@ class FakeKube:
             query = dict(parse_qsl(parts.query))
             with self._dry_run() if "dryRun" in query else nullcontext():
                 answer = self._serve(method, parts.path, query, content_type, json.loads(json.dumps(body)))
+            if "as=PartialObjectMetadata;" in answer_type:
+                answer = {"metadata": answer["metadata"]}
         except StatusError as error:
             headers = {"Retry-After": str(error.retry_after)} if error.retry_after else {}
             return ApiResponse(error.code, json.dumps(error.status()).encode(), headers)

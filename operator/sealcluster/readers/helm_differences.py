@@ -59,7 +59,7 @@ class _Loader(yaml.CSafeLoader):
     def resolve(self, kind: type[yaml.Node], value: str | None, implicit: Any) -> str:
         """Returns the tag of a node that has none in the text."""
         is_plain = kind is yaml.ScalarNode and implicit[0]
-        return _PLAIN if is_plain else str(super().resolve(kind, value, implicit))
+        return _PLAIN if is_plain else str(super().resolve(kind, value, implicit))  # type: ignore[no-untyped-call]  # its stub has no types
 
 
 class _Comparison:
