@@ -60,6 +60,9 @@ class Server:
             return web.json_response({"requests": len(self.kube.requests)})
         if request.path in DISCOVERY:
             return web.json_response(DISCOVERY[request.path])
+        if request.path == f"/openapi/v3/apis/{GROUP}/{VERSION}":
+            schemas = {f"io.sealcluster.{VERSION}.SealCluster": self.kube.store.kinds[PLURAL].schema}
+            return web.json_response({"components": {"schemas": schemas}})
         if request.query.get("watch"):
             return await self._watch(request)
         text = await request.text()

@@ -8,6 +8,7 @@ import pytest
 
 from labkit.manifests import ROOT
 from labkit.plane import fresh_plane
+from sealab.command import run
 from sealab.plane import Plane
 
 CRDS = ROOT / "crds"
@@ -25,6 +26,14 @@ def seal_plane(needs_binaries: None) -> Iterator[Plane]:
 def install(plane: Plane) -> None:
     """Installs the CRD and waits until the API server serves its resource."""
     plane.install(CRDS, COLLECTION)
+
+
+def crd_of(release: str) -> str:
+    """Returns the CRD of an earlier release. Skips the test in a clone that lacks it."""
+    shown = run("git", "-C", str(ROOT), "show", f"{release}:crds/sealclusters.sealcluster.io.yaml", check=False)
+    if shown.returncode:
+        pytest.skip("this clone has no earlier release: git fetch --unshallow gets it")
+    return shown.stdout.decode()
 
 
 def send(plane: Plane, method: str, path: str, body: object = None, **options: Any) -> tuple[int, dict[str, Any]]:

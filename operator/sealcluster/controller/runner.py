@@ -7,11 +7,11 @@ import gc
 import logging
 import signal
 import time
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from sealcluster.api import GROUP, PLURAL, VERSION
+from sealcluster.api import GROUP, PLURAL
 from sealcluster.controller.event_source import EventSource
 from sealcluster.controller.heartbeat import heartbeat
 from sealcluster.controller.logs import configure
@@ -25,7 +25,7 @@ from sealcluster.controller.sharing_thread import SharingThread
 from sealcluster.core.errors import SealError
 from sealcluster.engine import Report
 from sealcluster.kube.client import KubeClient
-from sealcluster.kube.errors import NotFound
+from sealcluster.kube.installed_crd import require_current, require_served
 from sealcluster.kube.lease import LeaseStore
 from sealcluster.kube.status import first_of
 from sealcluster.kube.transport import Transport
@@ -68,6 +68,24 @@ async def _run_until_signal(operator: Operator) -> None:
     await operator.run(stop)
 
 
+async def _wait_for_crd(require: Callable[[KubeClient], Awaitable[None]], client: KubeClient, stop: asyncio.Event) -> bool:
+    """Wait until the CRD meets this requirement. Returns False if `stop` is set first.
+
+    kopf looks for SealClusters only when it starts. And a process that ended here would be restarted minutes after the CRD has come.
+    """
+    while not stop.is_set():
+        try:
+            await require(client)
+        except SealError as error:
+            log.warning(
+                "waiting for the API server to serve %s.%s: %s", PLURAL, GROUP, "; ".join(filter(None, (error.message, error.remedy)))
+            )
+        else:
+            return True
+        await first_of(stop.wait(), asyncio.sleep(CRD_POLL))
+    return False
+
+
 class Operator:
     """The operator's process. Can run once. `lost` must end it when other operators may take over its work."""
 
@@ -99,7 +117,8 @@ class Operator:
             async with probes as port, self._live_page(transport):
                 self.port = port
                 client = KubeClient(transport)
-                if not await self._wait_for_crd(client, stop):
+                # Before any Lease is taken: without one, `status` tells that nobody keeps the statuses fresh.
+                if not await _wait_for_crd(require_current, client, stop):
                     return
                 if settings.lease is None:
                     async with self._heartbeat(transport) as lease:
@@ -154,7 +173,7 @@ class Operator:
         self._manager = self._factory(client)
         self._manager.lease = lease
         self._manager.assign(self._shards)
-        while await self._wait_for_crd(client, stop):
+        while await _wait_for_crd(require_served, client, stop):
             self._source = EventSource(self._manager.on_event, transport, self._settings.namespaces)
             self._source.start()
             log.info("watching %s", ", ".join(self._settings.namespaces) or "all namespaces")
@@ -181,18 +200,6 @@ class Operator:
         """Work on these shards only. Returns True if all other work has ended."""
         self._shards = shards
         return self._manager is None or self._manager.assign(shards)
-
-    async def _wait_for_crd(self, client: KubeClient, stop: asyncio.Event) -> bool:
-        """Wait until the API server serves SealClusters: kopf looks for them only when it starts. Returns False if `stop` is set first."""
-        while not stop.is_set():
-            try:
-                if f'"{PLURAL}"'.encode() in await client.raw(f"/apis/{GROUP}/{VERSION}"):
-                    return True
-                raise NotFound(f"{PLURAL} is not served")
-            except SealError as error:
-                log.warning("waiting for the API server to serve %s.%s: %s", PLURAL, GROUP, error)
-            await first_of(stop.wait(), asyncio.sleep(CRD_POLL))
-        return False
 
     def _not_alive(self) -> str:
         """Connections keep the authorities with which they were set up, and API servers prove themselves only to the last ones before theirs."""

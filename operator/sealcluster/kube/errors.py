@@ -29,6 +29,10 @@ _STILL_STARTING = "not yet ready to handle request"
 """With these words and 403, an API server refuses writes until it has read the namespaces, webhooks and policies."""
 UNDECLARED = "field not declared in schema"
 """With these words and 500, an API server refuses a server-side apply with a field that the CRD lacks."""
+UPDATE_CRD = (
+    "upgrade the chart with crds.enabled=true, or apply the file of this release: "
+    "kubectl apply --server-side --force-conflicts -f sealclusters.sealcluster.io.yaml"
+)
 _LONGEST_MESSAGE = 1000
 _LONGEST_RETRY_AFTER = 30.0
 
@@ -142,7 +146,7 @@ def error_of(answer: ApiResponse, doing: str) -> SealError:
             causes = tuple(cause for _, cause in _causes(status.get("details")))
             return Unavailable(message, answered=True, retry_after=answer.retry_after(), retryable=not causes, causes=causes)
         case 500 if UNDECLARED in text:
-            return Refused(message, status=500, remedy="install the CRD of this release")
+            return Refused(message, status=500, remedy=UPDATE_CRD)
         case code if code >= 500:
             return Unavailable(message, answered=True, retry_after=answer.retry_after())
         case code:

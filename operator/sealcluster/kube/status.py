@@ -10,8 +10,7 @@ from typing import Any
 from sealcluster.core.errors import SealError
 from sealcluster.core.ports import Clock
 from sealcluster.kube.client import KubeClient, Object, is_earlier, on_conflict
-from sealcluster.kube.errors import Conflict, NotFound, Refused
-from sealcluster.kube.older_crd import may_be_older_crd, storable
+from sealcluster.kube.errors import Conflict, NotFound
 from sealcluster.kube.packed_status import pack, status_in, unpack
 from sealcluster.kube.resources import SEALCLUSTERS
 
@@ -56,8 +55,6 @@ class StatusWriter:
         self._written = pack(current or {})
         self._foreign = False
         """True if somebody else has changed the status since our last write."""
-        self._has_older_crd = False
-        """True while the installed CRD lacks something of the status."""
         self._waiting: Mapping[str, Any] | None = None
         self._last_write = float("-inf")
         self._wake = asyncio.Event()
@@ -100,11 +97,11 @@ class StatusWriter:
             status = self._waiting
             if status is not None and not self.gone and self._differs(status):
                 try:
-                    written = await self._write_what_fits(status)
+                    await self._write(status)
                 except SealError as error:
-                    log.warning("%s; retrying in %g s", error, RETRY_AFTER)
+                    log.warning("%s; retrying in %g s%s", error, RETRY_AFTER, f"; {error.remedy}" if error.remedy else "")
                     return False
-                self._written = pack(written)
+                self._written = pack(status)
                 self._last_write = self._clock.now()
             if self._waiting is status:
                 self._waiting = None
@@ -128,28 +125,6 @@ class StatusWriter:
                 return
             await first_of(self._clock.sleep(rest), self._wake.wait())
             self._wake.clear()
-
-    async def _write_what_fits(self, status: Mapping[str, Any]) -> Mapping[str, Any]:
-        """Write as much of the status as the installed CRD can store, and return that part."""
-        if not self._has_older_crd:
-            try:
-                await self._write(status)
-            except Refused as error:
-                if not may_be_older_crd(error):
-                    raise
-                log.warning(
-                    "%s; the CRD seems older than this operator, so the status leaves out what it lacks: update the CRD", error.message
-                )
-            else:
-                return status
-        try:
-            part = await storable(self._client, self._name, self._namespace, status)
-        except NotFound:
-            part = dict(status)  # the write then finds that the object is gone
-        self._has_older_crd = part != status
-        if self._differs(part):
-            await self._write(part)
-        return part
 
     async def _write(self, status: Mapping[str, Any]) -> None:
         """Write the status, unless another operator has taken over."""

@@ -5,11 +5,9 @@ import json
 import pytest
 
 from eventually import eventually
-from labkit.crds import COLLECTION, install, send
+from labkit.crds import COLLECTION, crd_of, install, send
 from labkit.manifests import manifest
 from sealcluster.api.network import SEALOS_SUBNETS
-
-from .test_older_crds import crd_of
 
 pytestmark = pytest.mark.timeout(900)  # with empty caches, it waits for builds
 

@@ -236,27 +236,17 @@ def test_the_real_status_writer_in_virtual_time():
     assert writes < 60
 
 
-async def test_the_status_goes_without_what_an_older_crd_lacks_until_that_is_updated(server, client, caplog):
+async def test_a_status_that_the_crd_cannot_store_is_written_once_that_is_updated(server, client, caplog):
     declared = server.store.kinds["sealclusters"].schema["properties"]["status"]["properties"]
     runtime = declared.pop("runtime")
-    declared["hosts"]["items"]["properties"]["roles"]["maxItems"] = 1
-    declared["hosts"]["items"]["properties"]["state"]["enum"].remove("Updating")
-    hosts = [{"name": "a", "state": "Updating"}, {"name": "b", "state": "Ready", "roles": ["control-plane", "worker"]}]
-    status = {"observedGeneration": 1, "phase": "Ready", "hosts": hosts, "runtime": {"containerd": "2.3.8", "runc": "1.5.3", "hosts": 2}}
+    status = {"observedGeneration": 1, "runtime": {"containerd": "2.3.8", "runc": "1.5.3", "hosts": 2}}
     made = await client.create(SEALCLUSTERS, body(), "tenant")
-
-    async def stored_after(offered):
-        writer.offer(offered)
-        assert await writer.flush()
-        return await client.get(SEALCLUSTERS, "demo", "tenant")
-
     async with StatusWriter(client, RealClock(), "tenant", "demo", made["metadata"]["uid"]) as writer:
-        first = await stored_after(status)
-        assert first["status"] == {"observedGeneration": 1, "phase": "Ready", "hosts": [{"name": "b", "state": "Ready"}]}
-        assert await stored_after(status) == first
-        assert caplog.text.count("update the CRD") == 1
+        writer.offer(status)
+        assert not await writer.flush()
+        assert "kubectl apply --server-side" in caplog.text
         declared["runtime"] = runtime
-        assert (await stored_after(status))["status"]["runtime"] == status["runtime"]
+    assert (await client.get(SEALCLUSTERS, "demo", "tenant"))["status"] == status
 
 
 async def test_only_an_apply_is_refused_for_a_field_that_the_crd_lacks(client):
