@@ -1705,7 +1705,8 @@ spec:
                             than zero'
                       keep:
                         default: 5
-                        description: 'Number of snapshots that each control-plane host keeps. Default: 5.'
+                        description: 'Number of newest snapshots that each control-plane host keeps. It also keeps one for
+                          each day of the last week, while its disk has room. Default: 5.'
                         maximum: 100
                         minimum: 1
                         type: integer
@@ -1806,16 +1807,16 @@ spec:
                         type: array
                       keep:
                         default: 30
-                        description: 'Number of backups to keep. Older ones are deleted after a new one was stored. Default:
-                          30.'
+                        description: 'Number of newest backups to keep, beside one for each day of the last week. Others are
+                          deleted after a new one was stored. Default: 30.'
                         maximum: 1000
                         minimum: 1
                         type: integer
                       maxAge:
                         maxLength: 32
                         type: string
-                        description: 'Also delete backups that are older than the newest one by more than this time. Default:
-                          the number alone decides.'
+                        description: 'Also delete backups that are older than the newest one by more than this time, even
+                          daily ones. Default: no limit.'
                         x-kubernetes-validations:
                         - rule: self.matches("^[1-9][0-9]{0,5}[ywdhms]([0-9]{1,3}[wdhms]){0,4}$")
                           message: 'must be a duration such as 90s, 1h30m or 10y: whole numbers with y, w, d, h, m or s, more

@@ -49,7 +49,7 @@ class Snapshots(ApiModel):
     Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
 
     keep: Annotated[int, Strict(), Field(ge=1, le=100)] = 5
-    """Number of snapshots that each control-plane host keeps."""
+    """Number of newest snapshots that each control-plane host keeps. It also keeps one for each day of the last week, while its disk has room."""
 
 
 class AddressingStyle(StrEnum):
@@ -95,10 +95,10 @@ class Backup(ApiModel):
     these outside of the cluster: SealCluster never needs them."""
 
     keep: Annotated[int, Strict(), Field(ge=1, le=1000)] = 30
-    """Number of backups to keep. Older ones are deleted after a new one was stored."""
+    """Number of newest backups to keep, beside one for each day of the last week. Others are deleted after a new one was stored."""
 
     max_age: Duration | None = None
-    """Also delete backups that are older than the newest one by more than this time. Default: the number alone decides."""
+    """Also delete backups that are older than the newest one by more than this time, even daily ones. Default: no limit."""
 
 
 class Etcd(ApiModel):

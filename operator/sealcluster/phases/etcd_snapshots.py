@@ -21,6 +21,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules import waits
+from sealcluster.rules.etcd.backup_places import reserve_mib
 from sealcluster.rules.etcd.data_identity import recorded_data
 from sealcluster.rules.etcd.restore import parse_request, snapshot_of
 from sealcluster.rules.etcd.safeguards import REMOVAL, hosts_needing_safeguards, must_remove_safeguards, safeguards_job
@@ -222,7 +223,7 @@ def _job(view: ClusterView, host: HostView) -> Job:
     # A new cluster has no workload to spare, and the start of its pods would starve the snapshot that Ready waits for.
     ends_creation = is_before_first_snapshot(view) and ready_waits_for(view, host)
     data = recorded_data(view.state)
-    op = TakeSnapshot(newest_version(view), keep, protected, urgent=ends_creation, data_uid=data.uid, least_revision=data.revision)
+    op = TakeSnapshot(newest_version(view), keep, protected, ends_creation, data.uid, data.revision, reserve_mib(view, host.name))
     if request := open_request(view, host):
         return Job(REQUESTED_JOB, request, op, TIMEOUT)
     if keys := keys_awaiting_snapshot(view, host):

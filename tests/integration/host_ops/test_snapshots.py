@@ -160,14 +160,15 @@ async def test_without_a_program_that_restores_the_checksum_decides(m1, etcd):
 SCHEDULE = SnapshotSchedule("c1", "first", interval=3600, tick=600, offset=200, version="v1.34.4", keep=1)
 
 
-def tick(m1):
-    """Runs what the timer would, below the host's root. Returns the exit code."""
+def tick(m1, clock=7200):
+    """Runs what the timer would at this time, below the host's root. Returns the exit code."""
     script = (m1.box.state / "sealcluster-snapshot.sh").read_text().replace("R=''", f"R='{m1.box.root}'", 1)
+    script = f"date() {{ echo {clock}; }}\n{script}"
     return subprocess.run(["sh", "-c", script], env={"PATH": m1.box.layout.path}, capture_output=True, check=False).returncode
 
 
 def age(m1):
-    """Makes all snapshots old."""
+    """Makes all snapshots due, and of the day on which `tick` runs."""
     for proof in (m1.box.state / "snapshots").glob("*.proof"):
         proof.write_text(f"{proof.stem} {proof.read_text().partition(' ')[2]}")
 
@@ -192,6 +193,29 @@ async def test_the_timer_takes_a_snapshot_when_one_is_due_and_commands_see_its_j
     assert (facts.done(TIMER_JOB), facts.attempts(TIMER_JOB), facts.jobs) == (True, 3, {})
     await done(m1, SetSafeguards())
     assert not [*m1.box.root.rglob("sealcluster-snapshot*"), *m1.box.root.rglob("records.json")]
+
+
+def free_space(m1, mib):
+    """Gives the host a disk of 10,000 MiB with so much room."""
+    m1.box.tool("df", f"#!/bin/sh\necho Filesystem\necho disk 10240000 0 {mib * 1024} 0% /\n")
+
+
+async def test_daily_snapshots_stay_while_there_is_room_and_never_keep_a_new_one_out(m1, etcd):
+    async def after_tick(day, mib):
+        free_space(m1, mib)
+        return tick(m1, day * 86400), [s.number for s in await taken(m1)]
+
+    await done(m1, SetSafeguards("{}", replace(SCHEDULE, reserve_mib=3000)))
+    assert [await after_tick(day, 5000) for day in (1, 2, 3)][-1] == (0, [3, 2, 1])
+    assert await after_tick(4, 500) == (73, [3, 2, 1]), "their room would not be enough"
+    proof = m1.box.state / "snapshots/1.proof"
+    time, revision, _, version = proof.read_text().split()
+    proof.write_text(f"{time} {revision} {600 << 20} {version}\n")
+    os.truncate(proof.with_suffix(".db"), 600 << 20)
+    m1.file("/damage").write_text(': >"$1"')
+    assert await after_tick(4, 500) == (1, [3, 2]), "the oldest makes room for the attempt"
+    m1.file("/damage").unlink()
+    assert await after_tick(4, 2900) == (0, [4]), "the kubelet's threshold is near"
 
 
 async def test_the_timer_rests_beside_a_job_in_a_restore_and_under_another_manager_or_owner(m1, etcd):

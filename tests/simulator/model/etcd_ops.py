@@ -9,6 +9,7 @@ import re
 from typing import Any
 
 from sealcluster.core.etcd.data_identity import DataMark
+from sealcluster.core.etcd.retention import surplus
 from sealcluster.core.facts import Snapshot
 from sealcluster.core.images.resolved import version_numbers
 from sealcluster.core.ops import (
@@ -80,7 +81,10 @@ async def take_snapshot(run: Execution, op: TakeSnapshot) -> None:
         machine.last_good_snapshots = frozenset()
     spared = machine.last_good_snapshots.union(op.spared)
     known = (snapshot, *machine.snapshots)
-    machine.snapshots = tuple(s for place, s in enumerate(known) if place < op.keep or s.number in spared)
+    disk = machine.disks()["/var/lib"]
+    spare = (disk.free - max(op.reserve_mib, disk.total * 0.15)) * 2**20
+    gone = surplus(known, op.keep, [each for each in known if each.number in spared], spare)
+    machine.snapshots = tuple(each for each in known if each not in gone)
     machine.snapshot_uids[snapshot.revision] = mark.uid
     machine.snapshot_contents[snapshot.revision] = content
     run.model.snapshots[hashlib.sha256(content_of(snapshot)).hexdigest()] = content

@@ -57,7 +57,7 @@ def _may_take(machine: Machine, schedule: SnapshotSchedule, clock: float) -> boo
 
 async def _take(model: Model, machine: Machine, schedule: SnapshotSchedule, run: JobRun) -> None:
     expired = 0 < schedule.spared_until <= model.now() + machine.skew
-    op = TakeSnapshot(schedule.version, schedule.keep, () if expired else schedule.spared)
+    op = TakeSnapshot(schedule.version, schedule.keep, () if expired else schedule.spared, reserve_mib=schedule.reserve_mib)
     try:
         await etcd_ops.take_snapshot(Execution(model, machine, Job(TIMER_JOB, "timer", op)), op)
         result = JobResult(0, "", "", 0.0)

@@ -7,4 +7,5 @@ backups and restores.
 - Does etcd have its quorum, and may a member be added or removed now? `quorum.py`
 - What tells the cluster's data, which `StateRecord.data` names, from other data? `data_identity.py`
 - What is in a backup? `backup_content.py`
+- Which snapshots and backups stay? `retention.py`
 """

@@ -76,7 +76,7 @@ class RaiseEtcdQuota(Op):
 
 @operation(script="op_take_snapshot", repeatable=True, secrets={}, unit="", destroys=Loss.SNAPSHOTS)
 class TakeSnapshot(Op):
-    """Take a snapshot of the etcd member on this host, prove it by restoring it on trial, then delete all but the newest `keep` and `spared`."""
+    """Take a snapshot of the etcd member on this host, prove it by restoring it on trial, then delete those that `core.etcd.retention` lets go."""
 
     version: str
     """Kubernetes version of the cluster."""
@@ -89,6 +89,8 @@ class TakeSnapshot(Op):
     """UID of kube-system, which the member must still have. If it is empty, the member's data must continue those of the host's snapshots."""
     least_revision: int = 0
     """The revision that it must have beside that UID."""
+    reserve_mib: int = 0
+    """The space that daily snapshots leave free, if that is more than 15% of the disk."""
 
 
 @operation(script="op_delete_backups", repeatable=True, secrets={}, unit="", destroys=Loss.BACKUPS)

@@ -57,6 +57,8 @@ class SnapshotSchedule:
     """As in `TakeSnapshot`."""
     spared_until: int = 0
     """When these may be deleted too, by the host's clock; 0: not before a command says so."""
+    reserve_mib: int = 0
+    """As in `TakeSnapshot`."""
 
 
 @operation(
@@ -88,6 +90,7 @@ class SetSafeguards(Op):
             "version": word(schedule.version),
             "spared": " ".join(map(str, schedule.spared)),
             "spared_until": schedule.spared_until,
+            "reserve_mib": schedule.reserve_mib,
         }
         minute, second = divmod(schedule.offset, 60)
         timer = _TIMER.format(calendar=f"*:{minute:02}/{schedule.tick // 60}:{second:02}")

@@ -1,7 +1,10 @@
 """Decide which workers keep copies of the backups, what each place must get next, and what it no longer needs."""
 
+import math
 from collections.abc import Iterator
 
+from sealcluster.core.etcd.backup_content import newest_first
+from sealcluster.core.etcd.retention import surplus
 from sealcluster.core.facts import Backup, Snapshot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import ActionType, Stops, action_key
@@ -33,6 +36,7 @@ COPY = ActionType("copy", "keep a copy of the newest backup", Stops.NOTHING)
 HOLDERS = 2
 """Workers that keep copies."""
 KEPT_ON_WORKER = 2
+"""The newest backups that a worker keeps, beside the daily ones."""
 LEAST_THRESHOLD = 0.10
 """The share of a disk that counts as the kubelet's eviction threshold even if it has a lower one."""
 MARGIN = 0.05
@@ -69,8 +73,13 @@ def reserve_mib(view: ClusterView, place: str) -> int:
 
 def _has_room(view: ClusterView, host: HostView, mib: int) -> bool:
     """Return whether the host can take so much more."""
+    return _spare_mib(view, host) >= mib
+
+
+def _spare_mib(view: ClusterView, host: HostView) -> float:
+    """Return the host's free space beyond the reserve. It may be negative."""
     disk = host.facts.disks.get(DATA) if host.facts is not None else None
-    return disk is not None and disk.free - mib >= reserve_mib(view, host.name)
+    return -math.inf if disk is None else disk.free - reserve_mib(view, host.name)
 
 
 def _newest_size(view: ClusterView) -> int:
@@ -182,13 +191,27 @@ def _kept_in(view: ClusterView, place: str) -> tuple[Backup, ...]:
         return ()
     usable = usable_in(view, place)
     if place != DIRECTORY and _has_moved(view, view.hosts[place]):
-        return ()
+        return _days_that_holders_lack(view, place)
     if not usable:
         return stored_copies(view)[place]
-    if place != DIRECTORY and not _has_room(view, view.hosts[place], _newest_size(view)):
+    spared = last_before_steps_back(usable, view.state.steps_back[-1:])
+    if place == DIRECTORY:  # only commands renew it, so it would hold arbitrary days
+        return (usable[0], *spared)
+    spare = (_spare_mib(view, view.hosts[place]) - _newest_size(view)) * 2**20
+    gone = surplus(usable, KEPT_ON_WORKER, spared, spare)
+    if spare + sum(backup.size for backup in gone) < 0:
         return usable[:1]
-    count = 1 if place == DIRECTORY else KEPT_ON_WORKER
-    return (*usable[:count], *last_before_steps_back(usable, view.state.steps_back[-1:]))
+    return tuple(backup for backup in usable if backup not in gone)
+
+
+def _days_that_holders_lack(view: ClusterView, place: str) -> tuple[Backup, ...]:
+    """Return the daily backups that a former holder keeps while it has room, because its successors do not reach back a week yet."""
+    if not _has_room(view, view.hosts[place], 0):
+        return ()
+    theirs = {backup.name: backup for name in holders(view) for backup in usable_in(view, name)}
+    own = [backup for backup in usable_in(view, place) if backup.name not in theirs]
+    gone = surplus(newest_first([*theirs.values(), *own]), 1)
+    return tuple(backup for backup in own if backup not in gone)
 
 
 def _has_moved(view: ClusterView, host: HostView) -> bool:

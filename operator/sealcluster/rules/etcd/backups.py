@@ -6,6 +6,7 @@ Backups are ordered by their content, not by the time of their upload.
 from dataclasses import dataclass
 
 from sealcluster.api import duration
+from sealcluster.core.etcd.retention import surplus
 from sealcluster.core.facts import Backup, Snapshot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.view import ClusterView
@@ -126,7 +127,7 @@ def _was_restored_by_hand(view: ClusterView, host: HostView, newest: Backup) -> 
 
 
 def outdated_backups(view: ClusterView) -> tuple[Backup, ...]:
-    """Return the backups to delete, because they are too many or too old.
+    """Return the backups to delete, because retention lets them go or they are older than `maxAge`.
 
     Ages count from the newest backup, which always stays. So nothing is deleted when backups have stopped. Locked ones wait.
     """
@@ -137,11 +138,12 @@ def outdated_backups(view: ClusterView) -> tuple[Backup, ...]:
         return ()
     newest = view.backups.found[0]
     max_age = duration(settings.max_age).total_seconds() if settings.max_age else float("inf")
+    too_many = set(surplus(view.backups.found, settings.keep))
     outdated = []
-    for position, backup in enumerate(view.backups.found):
+    for backup in view.backups.found:
         # It must be too old by the clock of the store and by that of its host, so one wrong clock deletes nothing.
         age = min(newest.stored - backup.stored, newest.time - backup.time)
-        if position >= settings.keep or age > max_age:
+        if backup in too_many or age > max_age:
             outdated.append(backup)
     spared = last_before_steps_back(view.backups.found, view.state.steps_back)
     return tuple(backup for backup in outdated if backup not in spared and backup.name not in view.backups.locked)

@@ -11,6 +11,7 @@ from sealcluster.core.ops import Job, SetSafeguards, SnapshotSchedule
 from sealcluster.core.paths import SNAPSHOT_TIMER
 from sealcluster.core.records.records_copy import RecordsCopy
 from sealcluster.core.view import ClusterView
+from sealcluster.rules.etcd.backup_places import reserve_mib
 from sealcluster.rules.etcd.snapshots import SNAPSHOT_JOBS, newest_version, spared_snapshots, spared_until
 from sealcluster.rules.hosts.ownership import ours
 from sealcluster.rules.names import SAFEGUARDS_JOB
@@ -92,4 +93,5 @@ def _schedule(view: ClusterView, host: HostView) -> SnapshotSchedule:
         keep=settings.keep,
         spared=spared_snapshots(view, host),
         spared_until=spared_until(view, host),
+        reserve_mib=reserve_mib(view, host.name),
     )

@@ -87,7 +87,7 @@ def to_prune_backups(view: ClusterView) -> Authorisation | None:
 
 def to_prune_copies(view: ClusterView, host: HostView | None) -> Authorisation | None:
     """Authorise the deletion of backups on a worker or, without one, in the state directory."""
-    why = "spec.etcd.automaticBackups is false" if view.spec.etcd.automatic_backups is False else "only the newest ones stay"
+    why = "spec.etcd.automaticBackups is false" if view.spec.etcd.automatic_backups is False else "only the newest and the daily ones stay"
     return Authorisation(Basis.RETENTION, Loss.BACKUPS, "", why) if host is None else _by_retention(host, Loss.BACKUPS, why)
 
 

@@ -140,10 +140,23 @@ def test_the_places_that_get_the_newest_backup(situation, places):
 SURPLUS = holding("w1", 100, 99, 98)
 
 
+def daily(name, *revisions):
+    """Backups of 10 MiB, one day apart for each revision."""
+    return facts(name, backups=tuple(replace(copy(each, 60 + (100 - each) * DAY), size=10 << 20) for each in revisions))
+
+
 @table(
     "situation, needless",
     {
         "two stay on a worker": (SURPLUS, {"w1": [98]}),
+        "so does one for each day of a week": (daily("w1", *range(100, 90, -1)), {"w1": [91]}),
+        "the oldest of those makes room for the next": ([daily("w1", 100, 99, 98, 97), free("w1", 15_003)], {"w1": [97]}),
+        "a former holder keeps the days that the others lack": (
+            [daily("w1", 100, 99), daily("w2", 100), daily("w3", 99, 98)],
+            {"w3": [99]},
+        ),
+        "until they have a week": ([daily("w1 w2", *range(100, 91, -1)), daily("w3", 91)], {"w3": [91]}),
+        "or its disk is too full": ([STORED, daily("w3", 98), free("w3", 14_000)], {"w3": [98]}),
         "one stays in the state directory": (in_directory(100, 99), {DIRECTORY: [99]}),
         "so does the last one from before a step back": ([SURPLUS, state(steps_back=(copy(98).time,))], {}),
         "the next one needs the room": ([STORED, free("w1", 15_003)], {"w1": [99]}),

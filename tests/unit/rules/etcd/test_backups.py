@@ -141,6 +141,8 @@ FOR_A_DAY = backup_store(maxAge="24h")
     {
         "as many as are kept": ([backup_store(keep=3), THREE], ""),
         "one too many": ([backup_store(keep=2), THREE], "1"),
+        "the last one of its day stays": ([backup_store(keep=1), THREE], "1"),
+        "unless it is too old": ([backup_store(maxAge="1h"), THREE], "2 1"),
         "one is too old": ([FOR_A_DAY, THREE], "1"),
         "too old only by its host's clock": ([FOR_A_DAY, stored(backup(2, 0), backup(1, 2 * DAY, stored_ago=HOUR))], ""),
         "too old only by the store's clock": ([FOR_A_DAY, stored(backup(2, 0), backup(1, HOUR, stored_ago=2 * DAY))], ""),

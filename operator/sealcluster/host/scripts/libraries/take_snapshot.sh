@@ -1,8 +1,8 @@
 # Functions that save a snapshot of this host's etcd member and prove it: they restore it into a scratch directory and compare both. Only then it
 # gets a number.
 # etcd's tools run on the host, out of the file system of etcd's container: inside the container, the memory that they need would count as etcd's.
-# Uses: etcd snapshot etcd_tools etcd_hashes
-# Variables: version keep spared data_uid least_revision
+# Uses: etcd snapshot etcd_tools etcd_hashes retention
+# Variables: version keep spared reserve_mib data_uid least_revision
 doing='taking a snapshot of etcd'
 work=$snapshots/.work
 
@@ -30,19 +30,25 @@ compare_members() {
 	echo 'no majority of the members has confirmed the data of this one' >&2
 }
 
-# The snapshot, its restored copy and that copy's first log segment of 64 MiB must fit, and a tenth of the disk must stay free: etcd needs room,
-# and the kubelet would evict pods.
-check_room() {
+# Sets `needed` to the KiB for the snapshot, its restored copy and that copy's first log segment of 64 MiB.
+measure() {
 	output=$(etcdctl_here endpoint status -w json 2>&1)
 	size=$(printf '%s' "$output" | json dbSize)
 	current=$(printf '%s' "$output" | json revision)
 	number "$size" || fail "$doing: etcd does not answer: $(reason "$output")" 69
 	needed=$((size / 512 + 65536))
+}
+
+# A tenth of the disk must stay free: etcd needs room, and the kubelet would evict pods. Daily snapshots give way if that is enough.
+make_room() {
 	usage=$(disk_usage "$S")
 	# shellcheck disable=SC2086 # the fields are words
 	set -- $usage
-	[ $(($4 - needed)) -ge $(($2 / 10)) ] ||
+	spare=$(($4 - needed - $2 / 10))
+	[ "$spare" -lt 0 ] || return 0
+	gone=$(list_snapshots | surplus "$keep" "$spare") ||
 		fail "$doing: it needs $((needed / 1024)) MiB for a while, and a tenth of the disk must stay free for etcd: $usage" 73
+	each_line delete_snapshot "$gone"
 }
 
 # uid_here: the UID of kube-system in this member; empty if it is missing or encrypted. host/etcd.py reads it in the same way.
@@ -148,7 +154,24 @@ numbers() {
 	done | sort -rn
 }
 
+# The snapshots as `surplus` reads them.
+list_snapshots() {
+	for old in $(numbers); do
+		read -r old_time _ old_size _ <"$snapshots/$old.proof"
+		stays=''
+		case " $spared " in
+		*" $old "*) stays=spared ;;
+		esac
+		[ ! -e "$snapshots/$old.last-good" ] || stays=spared
+		printf '%s %s %s %s\n' "$old" "${old_time:-0}" "${old_size:-0}" "$stays"
+	done
+}
+
 # A snapshot without its proof does not count, so the proof comes last and goes first.
+delete_snapshot() {
+	rm -f "$snapshots/$1.proof" "$snapshots/$1.db"
+}
+
 keep_it() {
 	newest=$(numbers | head -n 1)
 	revision=${saved#revision }
@@ -158,13 +181,9 @@ keep_it() {
 	mv "$work/db" "$new.db" && sync "$new.db" && replace "$new.proof" "$taken $revision $size $version" ||
 		fail "$doing: writing $new.db failed: $(disk_usage "$S")"
 	[ -z "$data_uid" ] || rm -f "$snapshots"/*.last-good
-	numbers | tail -n "+$((keep + 1))" | while read -r old; do
-		[ ! -e "$snapshots/$old.last-good" ] || continue
-		case " $spared " in
-		*" $old "*) ;;
-		*) rm -f "$snapshots/$old.proof" "$snapshots/$old.db" ;;
-		esac
-	done
+	rm -rf "$work"
+	spare=$(spare_kib "$snapshots" "$reserve_mib") || fail "$doing: df does not tell the free space"
+	each_line delete_snapshot "$(list_snapshots | surplus "$keep" $((spare - needed)))"
 	printf 'snapshot %s: %s, %s bytes\n' "${new##*/}" "$saved" "$size"
 }
 
@@ -182,8 +201,9 @@ take_snapshot() {
 	trap 'rm -rf "$work"' EXIT
 	[ -n "${1-}" ] || yield_to_etcd
 	[ -n "${1-}" ] || compare_members
-	check_room
+	measure
 	check_data
+	make_room
 	save
 	if find_tool; then prove; else check_digest; fi
 	keep_it

@@ -1,7 +1,7 @@
 # Takes a snapshot of etcd if one is due. A systemd timer runs it on the control-plane hosts of a cluster that no operator manages.
 # It runs as a job like those of SealCluster, with a directory and entries in the journal, so that commands see it and wait for it.
 # Uses: base journal op take_snapshot
-# Inputs: R cluster manager interval keep version spared spared_until
+# Inputs: R cluster manager interval keep version spared spared_until reserve_mib
 export LC_ALL=C
 umask 077
 step=etcd-snapshot-timer
