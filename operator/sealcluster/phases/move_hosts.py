@@ -34,7 +34,7 @@ from sealcluster.rules.hosts.ownership import ours
 from sealcluster.rules.names import MOVE_HOSTS, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.network.firewall import opening
 from sealcluster.rules.network.node_addresses import address_problems, at_rest, cannot_stay, cut_off, moved_from, must_move, redirects
-from sealcluster.rules.removal.host_removal import ETCD_JOB, ETCD_JOBS, REMOVE_MEMBER, member_of
+from sealcluster.rules.removal.host_removal import ETCD_JOB, ETCD_JOBS, REMOVE_MEMBER, member_of, new_host_key
 
 _MOVING = UPKEEP.also_during(*WITHOUT_ETCD, Activity.REMOVAL)
 """A restore waits for hosts that are cut off at their former address, and a member that leaves still votes."""
@@ -152,7 +152,9 @@ def _wait_for_prerequisites(view: ClusterView, host: HostView) -> Wait | None:
             return waits.firewall(other.name)
     if not host.is_control_plane:
         return None
-    unreachable = [member.name for member in members(view) if member.facts is None and not member.set_aside]
+    # A member in whose place another system answers will not return, and its successor can join only after this move.
+    awaited = (member for member in members(view) if not member.set_aside and not new_host_key(member))
+    unreachable = [member.name for member in awaited if member.facts is None]
     if unreachable and not etcd_state(view).healthy:
         return waits.answer(unreachable[0])
     if host.missing_certificates:
