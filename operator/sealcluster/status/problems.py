@@ -67,6 +67,14 @@ def with_remedy(view: ClusterView, problem: Problem) -> Problem:
     return replace(problem, remedy=written_for(view.managed_by, remedy))
 
 
+def with_end_of_pause(view: ClusterView, problem: Problem) -> Problem:
+    """Return the problem with a remedy that also works in a paused cluster, which serves no request, edit or retry."""
+    if not view.spec.paused:
+        return problem
+    first = "the cluster is paused, so set spec.paused to false before any command or edit that follows"
+    return replace(problem, remedy=f"{first}; {problem.remedy}")
+
+
 def is_only_down(view: ClusterView, problem: Problem) -> bool:
     """Return True if the problem is only that a host which has joined the cluster cannot be reached.
 

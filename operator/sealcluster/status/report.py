@@ -33,7 +33,7 @@ from sealcluster.status.causes import explained_timeout
 from sealcluster.status.conditions import HEALTH, Assessment, Cause, first_failing, summarize
 from sealcluster.status.health import detailed_conditions, untested_hosts, why_not_ready
 from sealcluster.status.masking import masked_action, masked_plan, masked_problems
-from sealcluster.status.problems import all_problems, first_blocker, is_only_down, with_remedy
+from sealcluster.status.problems import all_problems, first_blocker, is_only_down, with_end_of_pause, with_remedy
 from sealcluster.status.progress import PhaseProgress, phase_progress, work_under_way
 
 
@@ -170,6 +170,7 @@ def make_report(
     causes = diagnoses(view)
     overdue = tuple(explained_timeout(view, causes, plans, problem) for problem in overdue)
     found = (*(p for p in known if not p.housekeeping), *(with_remedy(view, p) for p in overdue))
+    found = tuple(with_end_of_pause(view, problem) for problem in found)
     problems = (with_remedy(view, view.refused), *found) if view.refused else found
     finished = not running and all(not p.actions for p in plans.values())
     # The spec counts as applied when no work is left, even if hosts are down.

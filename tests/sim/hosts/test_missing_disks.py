@@ -147,6 +147,23 @@ def test_a_replaced_disk_is_given_up_once_and_the_new_one_is_guarded(name, point
     simulate(SMALL, scenario)
 
 
+def test_in_a_pause_the_way_out_of_missing_data_begins_with_its_end():
+    async def scenario(sim):
+        await sim.settled()
+        sim.submit(cluster("m1", "w1", paused=True))
+        await asyncio.sleep(60)
+        machine = sim.machine("m1")
+        machine.files.remove(f"{ETCD}/{data_markers.MARKER}")  # as after a restore by hand
+        machine.units.sicken("kubelet", f"kubelet waits for the data in {ETCD}", f"mount {ETCD}", sim.model.now())
+        await asyncio.sleep(200)
+        (remedy,) = {problem.remedy for problem in sim.last.problems if "acknowledge-data" in problem.remedy}
+        assert "set spec.paused to false" in remedy.partition("kubectl")[0]
+        sim.submit(cluster("m1", "w1"), annotations=command_in(remedy))
+        await sim.settled()
+
+    simulate(cluster("m1", "w1"), scenario)
+
+
 def test_a_disk_of_containerd_that_is_empty_at_each_boot_needs_no_command():
     async def scenario(sim):
         await sim.settled()
