@@ -16,9 +16,20 @@ from sealcluster.core import paths
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
-from sealcluster.core.ops import CreateAddon, Job, KeepManifests, PutFiles, RepairKernel, RestoreImageFiles, RestoreManifests, StartUnits
+from sealcluster.core.ops import (
+    CreateAddon,
+    Job,
+    KeepManifests,
+    PutFiles,
+    RepairKernel,
+    RestoreImageFiles,
+    RestoreManifests,
+    StartUnits,
+    UndoSettings,
+)
 from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST, MANIFESTS
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
+from sealcluster.core.repair.symptoms import KUBELET
 from sealcluster.core.safety.permits import UPKEEP
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -28,6 +39,7 @@ from sealcluster.rules.etcd.restore import left_stopped
 from sealcluster.rules.etcd.restore_checks import remedy_for_unknown_restore
 from sealcluster.rules.hosts.rootfs_files import files_digest
 from sealcluster.rules.kubeadm.kubeadm_inputs import cluster_inputs, node_inputs
+from sealcluster.rules.records.running_spec import as_running_spec
 from sealcluster.rules.repair.drift_repair import (
     CONTROL_PLANE_MANIFESTS,
     COPIES,
@@ -44,6 +56,7 @@ from sealcluster.rules.repair.drift_repair import (
 )
 from sealcluster.rules.repair.foreign_files import obstacle_to_start
 from sealcluster.rules.repair.image_drift import FILES_JOB, KERNEL_JOB, describe_unwatched, image_drift
+from sealcluster.rules.rollout.progress import UNDO_SETTINGS_JOB, must_undo_settings
 
 START = ActionType("start-units", "start units", Stops.NOTHING)
 RESTORE = ActionType("restore-manifests", "restore static pods", Stops.NOTHING)
@@ -52,12 +65,13 @@ REWRITE = ActionType("rewrite-files", "rewrite files", Stops.NOTHING)
 REINSTALL = ActionType(FILES_JOB, "restore files of the image", Stops.NOTHING)
 KERNEL = ActionType(KERNEL_JOB, "restore kernel settings", Stops.NOTHING)
 CREATE = ActionType("create-addon", "restore {subject}", Stops.NOTHING)
+UNDO = ActionType(UNDO_SETTINGS_JOB, "return to its former settings", Stops.ETCD, restarts=(KUBELET,))
 CREATION_PAUSE = 120.0
 """Seconds in which the pods of CoreDNS or kube-proxy start and are observed, before their objects are created again."""
 
 
 class DriftRepair(Phase):
-    """The phase that repairs drift. None of its repairs interrupts a workload, so hosts are repaired in parallel."""
+    """The phase that repairs drift. None of its repairs interrupts what works, so hosts are repaired in parallel."""
 
     name = "drift-repair"
     title = "repairing drift"
@@ -92,6 +106,8 @@ class DriftRepair(Phase):
     def _repairs(self, view: ClusterView, host: HostView, without_etcd: tuple[str, ...]) -> Iterator[Action]:
         """Yield the repairs of one host. `without_etcd` names the hosts on which etcd's manifest is missing."""
         yield from self._repairs_of_image(view, host)  # units start only with their programs
+        if must_undo_settings(view, host):
+            yield Action(self.name, UNDO, host.name, why="a change of them was interrupted", job=UNDO_SETTINGS_JOB, repairs=True)
         if missing := restorable_manifests(view, host):
             yield self._restore_action(host, missing, without_etcd)
         if edits := working_edits(view, host):
@@ -167,8 +183,11 @@ class DriftRepair(Phase):
             op = RepairKernel(tuple(found.modules), found.settings, found.changes_whole_kernel)
             job = Job(KERNEL_JOB, found.kernel_digest, op, timeout=60)
         elif action.type is CREATE:
-            config = render_init(replace(cluster_inputs(view), kubernetes_version=view.running_version), node_inputs(view, host))
+            running = replace(view, spec=as_running_spec(view.spec, view.state))  # the spec's settings may wait for their approval
+            config = render_init(replace(cluster_inputs(running), kubernetes_version=view.running_version), node_inputs(view, host))
             job = Job(f"create-{action.subject}", digest(config), CreateAddon(action.subject, config.encode()), timeout=120)
+        elif action.type is UNDO:
+            job = Job(UNDO_SETTINGS_JOB, digest(), UndoSettings(), timeout=300)
         elif action.type is KEEP:
             edits = working_edits(view, host)
             job = Job("keep-manifests", digest(*chain.from_iterable(edits)), KeepManifests(edits), timeout=60)

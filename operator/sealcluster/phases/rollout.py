@@ -89,7 +89,6 @@ from sealcluster.rules.rollout.progress import (
     needs_drain,
     needs_settings,
     only_returns,
-    repairs_before_drain,
     settings_stored,
     spec_changed,
     update_begun,
@@ -251,8 +250,6 @@ class Rollout(Phase):
     def _first_action(self, view: ClusterView, host: HostView, waiting_for: Wait | None) -> Action:
         """Return the action with which the update of a host begins."""
         why = _reason_for_update(view, host)
-        if waiting_for == REACHABLE_API_SERVER and repairs_before_drain(view, host):
-            return self._configure_action(view, host, BEGUN)
         if tag := needed_patch(view, host):
             return Action(
                 self.name,

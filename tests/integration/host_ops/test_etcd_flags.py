@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from sealcluster.core.ops import KubeadmConfigure, StopControlPlane
+from sealcluster.core.ops import KubeadmConfigure, StopControlPlane, UndoSettings
 from sealcluster.host.scripts import STRICT, load
 from sshkit.ops import ROOT, do
 
@@ -79,6 +79,10 @@ async def test_flags_of_an_interrupted_trial_are_taken_back_but_not_a_version(m1
         m1.file(path).chmod(0o755)
     m1.box.tool("kubectl", "#!/bin/sh\n")
     assert (await do(m1, KubeadmConfigure(ROOT, "m1", b"kind: ClusterConfiguration"))).rc == (9 if is_undone else 125)
+    assert m1.file(f"{MANIFESTS}/etcd.yaml").read_text() == (former if is_undone else tried)
+    m1.file(f"/var/lib/sealcluster/{mark}").touch()
+    m1.file(f"{MANIFESTS}/etcd.yaml").write_text(tried)
+    assert (await do(m1, UndoSettings())).rc == 0
     assert m1.file(f"{MANIFESTS}/etcd.yaml").read_text() == (former if is_undone else tried)
 
 

@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from sealcluster.core.ops import FILES_REFUSED, KUBELET_REFUSED, KubeadmConfigure, KubeadmUpgrade, KubeletPatches
+from sealcluster.core.ops import FILES_REFUSED, KUBELET_REFUSED, KubeadmConfigure, KubeadmUpgrade, KubeletPatches, UndoSettings
 from sealcluster.core.paths import DNS_PATCH, PROTECTION_MARK
 from sealcluster.core.ports import FactsQuery
 from sealcluster.rules.kubeadm.kubelet_capacity import CPU_STATE, FIELDS
@@ -121,6 +121,14 @@ async def test_the_former_settings_outlast_an_interrupted_change(host):
     host.file("/power-cut").unlink()
     assert (await do(host, KubeadmConfigure(ROOT, "w1", kubelet=BAD))).rc == KUBELET_REFUSED
     assert host.file(CONFIG).read_text() == FORMER
+
+
+async def test_an_interrupted_change_is_undone_without_new_settings(host):
+    host.file("/power-cut").touch()
+    assert (await do(host, KubeadmConfigure(ROOT, "w1", kubelet=BAD))).rc == 1
+    await done(host, UndoSettings())
+    assert host.file(CONFIG).read_text() == FORMER
+    assert not host.file("/var/lib/sealcluster/patches").exists()  # an upgrade would apply them
 
 
 @pytest.mark.parametrize("was_upgraded", [False, True])

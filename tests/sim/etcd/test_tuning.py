@@ -120,6 +120,19 @@ def test_etcd_comes_back_if_a_refused_value_is_undone_after_a_power_cut_in_its_t
     simulate(cluster(*hosts), scenario)
 
 
+@pytest.mark.parametrize("hosts", [["m1"], pytest.param(THREE, marks=pytest.mark.thorough)], ids=" ".join)
+def test_etcd_comes_back_after_a_power_cut_in_a_trial_although_the_next_edit_needs_a_drain(hosts):
+    async def scenario(sim):
+        await sim.settled()
+        push(sim, "v1.34.5")
+        sim.submit(tuned(REFUSED, hosts))
+        await power_cut_in_trial(sim, cluster(*hosts, images=images("v1.34.5")))
+        assert (await sim.settled()).view.state.version == "v1.34.5"
+        assert have(sim, {}, hosts)
+
+    simulate(cluster(*hosts), scenario)
+
+
 def test_other_flags_need_their_approval_also_after_a_power_cut_in_a_trial():
     manual = {"approval": "Manual"}
 
@@ -137,7 +150,7 @@ def test_other_flags_need_their_approval_also_after_a_power_cut_in_a_trial():
         await approve(sim, REFUSED)
         await power_cut_in_trial(sim, tuned(LARGE, ["m1"], rollout=manual))
         await asyncio.sleep(10 * MINUTE)
-        assert have(sim, REFUSED, ["m1"])
+        assert have(sim, {}, ["m1"]) and sim.last.view.cluster.reachable
         await approve(sim, LARGE)
         await sim.settled()
         assert have(sim, LARGE, ["m1"])

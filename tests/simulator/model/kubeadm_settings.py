@@ -10,6 +10,7 @@ from sealcluster.core.ops import (
     FILES_REFUSED,
     KUBELET_REFUSED,
     KubeadmConfigure,
+    UndoSettings,
 )
 from simulator.model import api_server_files, configs, etcd_tuning, kubelet
 from simulator.model.control_plane import api_server_version
@@ -36,15 +37,21 @@ async def configure(run: Execution, op: KubeadmConfigure) -> None:
         raise
 
 
+@simulates(UndoSettings, seconds=(2.0, 10.0))
+async def undo_settings(run: Execution) -> None:
+    """Take back what an interrupted job has tried."""
+    _undo_interrupted_trials(run.machine)
+    kubelet.undo_interrupted_change(run.machine)
+    if run.machine.files.exists(kubelet.FORMER):
+        kubelet.cancel_change(run.machine)
+    await come_back(run, 90.0)
+
+
 async def _configure(run: Execution, op: KubeadmConfigure) -> None:
     machine, planes = run.machine, run.model.control_planes
     kube = planes.of(machine)
-    if machine.files.exists(ON_TRIAL):
-        machine.files.write(RESTARTING, b"")
-    _undo_interrupted_etcd_trial(machine)
     api_server_files.put(machine, op.files)
-    _undo_interrupted_trial(machine)
-    machine.files.remove(ON_TRIAL)
+    _undo_interrupted_trials(machine)
     kubelet.begin_change(machine, op.states)
     kubelet.put_patches(machine, op.kubelet)
     await come_back(run, 90.0)
@@ -96,7 +103,15 @@ async def _try_settings(run: Execution, kube: ModelKube, config: bytes) -> None:
     run.machine.files.remove(ON_TRIAL)
 
 
-def _undo_interrupted_trial(machine: Machine) -> None:
+def _undo_interrupted_trials(machine: Machine) -> None:
+    if machine.files.exists(ON_TRIAL):
+        machine.files.write(RESTARTING, b"")
+    _undo_interrupted_etcd_trial(machine)
+    _undo_interrupted_api_trial(machine)
+    machine.files.remove(ON_TRIAL)
+
+
+def _undo_interrupted_api_trial(machine: Machine) -> None:
     working, present = machine.manifest_copies.get("kube-apiserver.yaml"), machine.files.read(api_server_files.MANIFEST) or b""
     if machine.files.exists(RESTARTING) and working and api_server_files.named(working) != api_server_files.named(present):
         machine.files.write(api_server_files.MANIFEST, working, 0o600)

@@ -103,10 +103,15 @@ def _keep(machine: Machine) -> None:
         machine.files.write(copy, machine.files.read(path) or b"")
 
 
-def begin_change(machine: Machine, states: tuple[str, ...]) -> None:
-    """Undo a change that was interrupted, and keep what the return to the present settings needs."""
+def undo_interrupted_change(machine: Machine) -> None:
+    """Put the former settings back if a job has replaced them and not ended."""
     if machine.files.exists(_STATES) and machine.files.read(CONFIG) != machine.files.read(_KEPT[CONFIG]):
         _put_former(machine)
+
+
+def begin_change(machine: Machine, states: tuple[str, ...]) -> None:
+    """Undo a change that was interrupted, and keep what the return to the present settings needs."""
+    undo_interrupted_change(machine)
     _keep(machine)
     machine.files.write(_STATES, " ".join(states).encode())
 

@@ -163,6 +163,11 @@ class KubeadmConfigure(Op):
         return self.kubelet.put_into(inputs).put("in/config", self.config).put("in/trial", self.trial).put_files(self.files)
 
 
+@operation(script="op_undo_settings", repeatable=True, secrets={}, unit="", destroys=None)
+class UndoSettings(Op):
+    """Return to the settings from before an interrupted `KubeadmConfigure`. It needs neither the spec nor an API server."""
+
+
 @operation(script="op_create_addon", repeatable=True, secrets={"config": tokens_in}, unit="", destroys=None)
 class CreateAddon(Op):
     """Create the missing objects of ``coredns`` or ``kube-proxy``."""

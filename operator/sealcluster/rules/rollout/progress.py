@@ -21,6 +21,7 @@ from sealcluster.rules.rollout.approval import missing_approval
 from sealcluster.rules.rollout.refusals import has_refused, has_tried_settings
 
 _PHASE = "rollout"
+UNDO_SETTINGS_JOB = "undo-settings"
 
 
 def needs_drain(view: ClusterView, host: HostView) -> bool:
@@ -113,17 +114,18 @@ def _repairs_interrupted_job(view: ClusterView, host: HostView) -> bool:
     return missing_approval(view, _PHASE) is None and not any(quota_too_low(view, _PHASE))
 
 
-def repairs_before_drain(view: ClusterView, host: HostView) -> bool:
-    """Return True if the host's interrupted job of settings may be repeated before the drain for a script or a reboot.
+def must_undo_settings(view: ClusterView, host: HostView) -> bool:
+    """Return True if an interrupted job of settings has left the host down, and no job of its update follows at once.
 
-    That job may have left the only API server unable to start, and a drain needs one. Settings that come with other
-    images, or that need a drain themselves, cannot go first.
+    The next update may wait for a drain, an approval or its images, and a drain needs the very API server that is down.
     """
-    if not host.is_control_plane or not never_ended(host, SETTINGS_JOB):
+    if host.facts is None or not never_ended(host, SETTINGS_JOB) or running_job(host, SETTINGS_JOB):
         return False
-    if host.name in view.updates.outdated or narrowing_settings(view, host):
+    if host.done(UNDO_SETTINGS_JOB) and host.facts.after(UNDO_SETTINGS_JOB, SETTINGS_JOB):
         return False
-    return _is_being_configured(view, host)
+    lacks_api_server = host.is_control_plane and host.name not in view.cluster.ready_control_plane
+    is_down = lacks_api_server or not view.has_ready_node(host)
+    return is_down and not (view.images and update_begun(view, host))
 
 
 def needs_settings(view: ClusterView, host: HostView) -> bool:

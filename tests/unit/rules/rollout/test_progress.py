@@ -6,9 +6,9 @@ from sealcluster.core.state.power import Outage
 from sealcluster.rules.rollout.progress import (
     begins_with_drain,
     earlier_update_failed,
+    must_undo_settings,
     needs_drain,
     only_returns,
-    repairs_before_drain,
     spec_changed,
     update_begun,
     waits_for_update,
@@ -70,19 +70,30 @@ def test_the_stage_of_an_update(host, situation, true_of_it):
     assert {rule for rule in (needs_drain, waits_for_update, update_begun) if rule(view, view.hosts["w1"])} == true_of_it
 
 
+DOWN = INTERRUPTED | {"node": {"ready": False}}
+NO_API_SERVER = {"cluster": {"ready_control_plane": frozenset()}}
+
+
 @table(
-    "name, host, situation, goes_first",
+    "name, host, situation, is_undone",
     {
-        "its job was interrupted": ("m1", INTERRUPTED, {}, True),
-        "a worker has no API server": ("w1", INTERRUPTED, {}, False),
-        "its job has ended": ("m1", tried_settings(**FAILED), {}, False),
-        "it has other images": ("m1", OUTDATED | INTERRUPTED, {}, False),
-        "the settings leave less room": ("m1", INTERRUPTED | FEWER_PODS, {}, False),
-        "they lack their approval": ("m1", INTERRUPTED, {"spec": {"rollout": {"approval": "Manual"}}}, False),
+        "other images need a drain": ("m1", OUTDATED | INTERRUPTED, NO_API_SERVER, True),
+        "a script needs one": ("m1", INTERRUPTED, NO_API_SERVER | SCRIPT, True),
+        "the next settings need one": ("m1", INTERRUPTED | FEWER_PODS, NO_API_SERVER, True),
+        "they lack their approval": ("m1", INTERRUPTED, NO_API_SERVER | {"spec": {"rollout": {"approval": "Manual"}}}, True),
+        "the images cannot be had": ("m1", INTERRUPTED, NO_API_SERVER | {"images": {}}, True),
+        "the next settings follow at once": ("m1", INTERRUPTED, NO_API_SERVER, False),
+        "a worker's kubelet is down": ("w1", DOWN, SCRIPT, True),
+        "the worker works": ("w1", INTERRUPTED, SCRIPT, False),
+        "its job has ended": ("w1", DOWN | tried_settings(**FAILED), SCRIPT, False),
+        "its job still runs": ("w1", DOWN | job("settings"), SCRIPT, False),
+        "it was undone": ("w1", DOWN | {"ran": {"settings": STARTED, "undo-settings": "d"}}, SCRIPT, False),
+        "that has failed": ("w1", DOWN | {"ran": {"settings": STARTED, "undo-settings": FAILED}}, SCRIPT, True),
+        "an earlier job was undone": ("w1", DOWN | {"ran": {"undo-settings": "d", "settings": STARTED}}, SCRIPT, True),
     },
 )
-def test_an_interrupted_job_is_repeated_before_the_drain_for_a_script(name, host, situation, goes_first):
-    assert ask(repairs_before_drain, name, SCRIPT, {name: host}, situation) is goes_first
+def test_an_interrupted_job_is_undone_if_the_next_one_has_to_wait(name, host, situation, is_undone):
+    assert ask(must_undo_settings, name, {name: host}, situation) is is_undone
 
 
 @table("size, goes_on", {"the database fits": (10**6, True), "it would fill the new quota": (10**9, False)})

@@ -15,13 +15,18 @@ keep_kubelet_settings() {
 		fail "keeping the kubelet's settings failed: $(disk_usage "$S")"
 }
 
-# begin_kubelet_change <files of the CPU and memory managers>: first undoes a change that was interrupted, as by a power cut.
-begin_kubelet_change() {
+# A power cut may have left settings with which the kubelet does not start.
+undo_interrupted_kubelet_change() {
 	if [ -e "$former_kubelet/states" ] && ! cmp -s "$former_kubelet/config.yaml" "$kubelet_config"; then
 		put_former_kubelet_config
 		systemctl restart kubelet.service
 		[ ! -e "$R/etc/kubernetes/manifests/kube-apiserver.yaml" ] || : >"$S/restarting"
 	fi
+}
+
+# begin_kubelet_change <files of the CPU and memory managers>
+begin_kubelet_change() {
+	undo_interrupted_kubelet_change
 	keep_kubelet_settings
 	[ -d "$former_kubelet" ] || return 0
 	printf '%s\n' "$1" >"$former_kubelet/states" && sync "$former_kubelet/states" || fail "keeping the kubelet's settings failed: $(disk_usage "$S")"

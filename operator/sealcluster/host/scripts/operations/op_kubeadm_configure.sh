@@ -1,5 +1,5 @@
 # Applies changed documents of kubeadm to the host's static pods and its kubelet.
-# Uses: kubeadm kubelet kubelet_settings leave staging upgrade api_server_files
+# Uses: kubeadm kubelet kubelet_settings leave staging upgrade api_server_files trials
 # Inputs: root node hardened patches states in/config in/trial in/files in/patch-defaults in/patch-host
 
 # A phase that is run by its name ignores skipPhases.
@@ -33,24 +33,6 @@ try_api_files() {
 	exit 65
 }
 
-# A power cut during that trial may have left an API server that cannot start.
-undo_interrupted_trial() {
-	working=$S/manifests/kube-apiserver.yaml
-	[ -e "$S/restarting" ] && [ -e "$working" ] || return 0
-	[ "$(named_api_files "$working")" != "$(named_api_files "$pod_manifests/kube-apiserver.yaml")" ] || return 0
-	put_manifest "$working" kube-apiserver || fail "changing settings: restoring the API server's manifest failed: $(disk_usage "$R/etc")"
-	systemctl restart kubelet.service # without an API server, the running one would not remove the refused pod
-}
-
-# The same for etcd. One of another version stays: its data may not fit the former one any more.
-undo_interrupted_etcd_trial() {
-	working=$S/manifests/etcd.yaml present=$pod_manifests/etcd.yaml
-	[ -e "$S/restarting" ] && [ -e "$working" ] && [ -e "$present" ] || return 0
-	[ "$(image_in "$working")" = "$(image_in "$present")" ] && [ "$(etcd_tuning "$working")" != "$(etcd_tuning "$present")" ] || return 0
-	put_manifest "$working" etcd || fail "changing settings: restoring etcd's manifest failed: $(disk_usage "$R/etc")"
-	systemctl restart kubelet.service
-}
-
 # exit_if_half_applied <exit code>: changes that of a failure, other than a refusal, to 125 if a manifest differs from its copy. A rollback spares an
 # etcd that works, and an earlier job may have been stopped. Such a manifest is no edit, but must not replace the copy that is known to work.
 exit_if_half_applied() {
@@ -64,12 +46,8 @@ trap 'exit_if_half_applied $?' EXIT
 kubeadm=$R$root/bin/kubeadm
 [ -x "$kubeadm" ] || fail "changing settings: $kubeadm is missing"
 require_patches
-# Other jobs, such as a move, may have restarted the control plane since a trial was interrupted.
-[ ! -e "$S/on-trial" ] || : >"$S/restarting"
-undo_interrupted_etcd_trial
 put_all "$R" || fail "changing settings: writing the API server's files failed: $(disk_usage "$R/etc")"
-undo_interrupted_trial
-rm -f "$S/on-trial"
+undo_interrupted_trials
 begin_kubelet_change "$states"
 put_kubelet_patches
 combine_patches
