@@ -94,7 +94,7 @@ class TrueReady:
         has_proxy = "kube-proxy" not in kube.deleted_addons and machine.name not in network.broken_proxies
         if not has_proxy or not network.follows_services(machine):
             return "does not follow changes of Services"
-        if machine.units.refusals or kube.pod_refusal or kube.etcd.alarms:
+        if machine.units.refusals or machine.directory_failure() or kube.pod_refusal or kube.etcd.alarms:
             return "cannot start a pod"
         if machine.units.active("registry") and not machine.units.answers("registry"):
             return "has a registry that hangs"

@@ -402,6 +402,10 @@ class HostFacts:
     """The tests that have no answer yet, while the kubelet would still wait. They have neither passed nor failed."""
     missing_resolver: str = ""
     """The file from which the kubelet takes the DNS settings of pods, if it cannot be read."""
+    directory_failure: str = ""
+    """Where the kubelet could not make the directory for a new pod's data or logs, and why: ``/var/log/pods: Disk quota exceeded``."""
+    has_silent_directory: bool = False
+    """True if making one hangs."""
     pod_failure: str = ""
     pod_network_failure: str = ""
     """Why the last test pod in the host's network has not started, and the last one with a network of its own. It may be in `pending_tests`."""

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.objects import printable
 from sealcluster.core.ports import FactsQuery
-from sealcluster.core.repair.symptoms import DISK_TEST, KUBELET, NO_ANSWER_YET, POD_NETWORK_TEST, POD_TEST, RUNTIME
+from sealcluster.core.repair.symptoms import DIRECTORY_TEST, DISK_TEST, KUBELET, NO_ANSWER_YET, POD_NETWORK_TEST, POD_TEST, RUNTIME
 from sealcluster.core.safety.redact import whole_words
 
 Lines = Callable[[str], list[str]]
@@ -22,6 +22,12 @@ _THREE_NUMBERS = re.compile(r"([0-9]{1,9}) ([0-9]{1,12}(?:\.[0-9]+)?) ([0-9]{1,1
 _RUNTIME_ERRORS = ("code = DeadlineExceeded", "code = Unavailable", "server is not initialized")
 _NO_ADDRESS = "no IP addresses available"
 _DISK_ERRORS = ("Read-only file system", "Input/output error")
+_DIRECTORY_ERRORS = (
+    *_DISK_ERRORS,
+    *("No space left on device", "Disk quota exceeded", "Too many links", "Structure needs cleaning"),
+    *("Permission denied", "Operation not permitted", "Not a directory", "File exists"),
+)
+"""What keeps the kubelet from making a directory too. A missing parent is not among them: the kubelet may remove ours at any moment."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,6 +75,7 @@ def with_test_results(facts: HostFacts, lines: Lines, query: FactsQuery) -> Host
     registries = [unit for unit, _ in query.registries]
     results = {
         DISK_TEST: judge(lines(f"test {DISK_TEST}"), lambda said: _first_of(_DISK_ERRORS, said)),
+        DIRECTORY_TEST: judge(lines(f"test {DIRECTORY_TEST}"), _directory_refusal),
         RUNTIME: judge(lines(f"test {RUNTIME}"), lambda said: _runtime_refusal(said, facts)),
         **{name: judge(lines(f"test {name}")) for name in (KUBELET, *containers, *registries)},
     }
@@ -81,6 +88,8 @@ def with_test_results(facts: HostFacts, lines: Lines, query: FactsQuery) -> Host
         facts,
         unwritable=(*facts.unwritable, "/var/lib/sealcluster") if results[DISK_TEST].refusal else facts.unwritable,
         has_silent_disk=bool(results[DISK_TEST].given_up_after),
+        directory_failure=results[DIRECTORY_TEST].refusal,
+        has_silent_directory=bool(results[DIRECTORY_TEST].given_up_after),
         silent_units=tuple(unit for unit in (RUNTIME, KUBELET, *registries) if results[unit].has_failed),
         silent_containers=tuple(name for name in containers if results[name].has_failed),
         pod_failure=_why_no_pod(results[POD_TEST], ""),
@@ -92,6 +101,12 @@ def with_test_results(facts: HostFacts, lines: Lines, query: FactsQuery) -> Host
 
 def _first_of(errors: tuple[str, ...], said: str) -> str:
     return next((error for error in errors if error in said), "")
+
+
+def _directory_refusal(said: str) -> str:
+    """Return the directory in which none for a pod can be made, with the error."""
+    directory, error = re.match(r"<(/[^>]{1,200})> ", said), _first_of(_DIRECTORY_ERRORS, said)
+    return printable(f"{directory[1]}: {error}", MAX_WORDS) if directory and error else ""
 
 
 def _runtime_refusal(said: str, facts: HostFacts) -> str:

@@ -7,6 +7,7 @@ import pytest
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.conditions import Reason
 from sealcluster.status.warnings import warnings
+from sealcluster.core.facts import Disk
 from sim.simulate import cluster, rows, simulate
 from simulator import specs
 from simulator.model.machine import ETCD_DATA, MANIFESTS
@@ -37,6 +38,10 @@ def protect_disk_under_kubelet(sim, on):
     crash_kubelet(sim, on)
 
 
+def fill_log_disk(sim, on):
+    sim.machine("w1").hardware.disks["/var/log"] = Disk(2000, 0 if on else 1500)
+
+
 def turn_clock_back(sim, on):
     sim.machine("w1").skew = -8 * YEAR if on else 0
 
@@ -64,6 +69,7 @@ FAULTS = {
     hang_runtime: "w1: containerd.service runs but does not answer",
     protect_disk: "w1: the disk is not writable at /var/lib/kubelet",
     protect_disk_under_kubelet: "w1: the disk is not writable at /var/lib/kubelet",
+    fill_log_disk: "w1: the kubelet can make no directory for a pod in /var/log/pods: No space left on device",
     turn_clock_back: "w1: its clock is about 2920 days behind",
     crash_controllers: "m1: kube-controller-manager keeps crashing (exit code 1): unable to load the client CA",
     refuse_pods: 'the API server admits no pod: failed calling webhook "inject.mesh.example"',

@@ -33,6 +33,8 @@ KUBELET_CERTIFICATE, KUBELET_AUTHORITY = "/var/lib/kubelet/pki/kubelet-client-cu
 """The kubelet's client certificate, and the CA that it trusts."""
 ADMIN_CONF = "/etc/kubernetes/admin.conf"
 KUBELET = "/var/lib/kubelet"
+LOGS = "/var/log"
+"""A disk of its own if `Hardware.disks` has it."""
 ETCD_DATA = "/var/lib/etcd/member"
 STRAY = "stray:"
 """The beginning of that file if etcd has started without the cluster's data."""
@@ -399,6 +401,13 @@ class Machine:
         if self.files.full:
             return {path: Disk(disk.total, 0) for path, disk in self.hardware.disks.items()}
         return dict(self.hardware.disks)
+
+    def directory_failure(self) -> str:
+        """Where the kubelet can make no directory for a new pod, and why; empty if it can."""
+        logs = self.hardware.disks.get(LOGS)
+        if self.files.full:
+            return f"{KUBELET}/pods: No space left on device"
+        return f"{LOGS}/pods: No space left on device" if logs is not None and not logs.free else ""
 
     def leftovers(self) -> tuple[str, ...]:
         """Traces of a Kubernetes installation."""

@@ -152,6 +152,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         unit_errors={name: unit.error for name, unit in machine.units.table.items() if unit.state in ("activating", "failed")},
         proxy_error=machine.units.refusals.get("kube-proxy", "") if query.network else "",
         has_leaked_addresses=bool(refusals) and machine.units.has_leaked_addresses(),
+        directory_failure=machine.directory_failure() if machine.files.exists(kubelet.CONFIG) else "",
         pod_failure=refusals.get("pod", ""),
         pod_network_failure=refusals.get("network") or refusals.get("pod", ""),
         unwritable=tuple(path for path in DATA_DIRECTORIES if path in hardware.read_only),

@@ -106,7 +106,8 @@ class UserPods:
         planes = self._model.control_planes
         agent = planes.pod_network.agents.get(machine.name)
         has_network = agent is not None and agent.life[0] == machine.boots and "network" not in machine.units.refusals
-        return has_network and machine.units.starts_sandboxes() and planes.kubelet_reports(machine, self._kube, self._model.now())
+        starts_pods = machine.units.starts_sandboxes() and not machine.directory_failure()
+        return has_network and starts_pods and planes.kubelet_reports(machine, self._kube, self._model.now())
 
     def schedulable(self) -> list[str]:
         """Return the Nodes that the scheduler uses."""

@@ -20,10 +20,11 @@ STATIC_PODS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-schedu
 """The static pods of the control plane, in the order in which they need each other."""
 KUBE_PROXY = "kube-proxy"
 REGISTRIES = ("registry", PULL_UNIT)
-DISK_TEST, POD_TEST, POD_NETWORK_TEST = "disk", "pod", "pod-network"
+DISK_TEST, DIRECTORY_TEST, POD_TEST, POD_NETWORK_TEST = "disk", "directories", "pod", "pod-network"
 """Names in `HostFacts.pending_tests`. The other tests have the name of their unit or container."""
 NO_ANSWER_YET = "no answer yet"
 _DISK_REMEDY = "read the kernel's log (dmesg), repair the disk or its file system, and reboot the host"
+_DIRECTORY_REMEDY = "delete files on that file system or enlarge it (df -h and df -i show what has run out), or make the directory writable"
 
 
 class Part(Enum):
@@ -34,6 +35,8 @@ class Part(Enum):
     CLOCK = auto()
     UNIT = auto()
     RESOLVER = auto()
+    DIRECTORY = auto()
+    """Where the kubelet keeps the data and the logs of each pod. It reports no pressure for a disk that has only the logs."""
     POD = auto()
     MANIFEST = auto()
     STATIC_POD = auto()
@@ -52,7 +55,7 @@ REPAIRABLE = (Part.UNIT, Part.POD, Part.PROXY, Part.POD_NETWORK, Part.REGISTRY)
 """The parts that a restart, a reboot or a rebuild may repair. Static pods crash for causes that survive these."""
 ONLY_RESTARTED = (Part.PROXY, Part.REGISTRY)
 """Those of them that are never a reason to interrupt the host."""
-NEEDED_BY_PODS = frozenset({Part.MOUNT, Part.DISK, Part.UNIT, Part.RESOLVER, Part.POD, Part.PROXY, Part.POD_NETWORK})
+NEEDED_BY_PODS = frozenset({Part.MOUNT, Part.DISK, Part.UNIT, Part.RESOLVER, Part.DIRECTORY, Part.POD, Part.PROXY, Part.POD_NETWORK})
 """The parts without which a new pod does not start, or reaches no new Service."""
 
 
@@ -80,7 +83,7 @@ def symptoms(facts: HostFacts) -> Iterator[Symptom]:
         elif pod in facts.silent_containers:
             yield _of_test(facts, pod)
     yield from (_of_test(facts, name) for name in facts.silent_containers if name not in STATIC_PODS)
-    pending_containers = set(facts.pending_tests) - {DISK_TEST, RUNTIME, KUBELET, POD_TEST, POD_NETWORK_TEST, *REGISTRIES}
+    pending_containers = set(facts.pending_tests) - {DISK_TEST, DIRECTORY_TEST, RUNTIME, KUBELET, POD_TEST, POD_NETWORK_TEST, *REGISTRIES}
     may_have_another_cause = facts.silent_containers or pending_containers  # such as a load balancer that hangs
     if facts.misses_service_changes and not may_have_another_cause:
         text = ": ".join(filter(None, ("kube-proxy does not follow changes of Services", facts.proxy_error)))
@@ -108,7 +111,7 @@ def has_passed_pod_test(facts: HostFacts) -> bool:
 
 
 def _of_machine(facts: HostFacts) -> Iterator[Symptom]:
-    """Yield the symptoms of what every pod needs: the disk, the units and the resolver."""
+    """Yield the symptoms of what every pod needs: the disk, the units, the resolver and its directories."""
     if facts.unwritable:
         yield Symptom(Part.DISK, "", f"the disk is not writable at {', '.join(facts.unwritable)}", _DISK_REMEDY)
     elif facts.has_silent_disk:
@@ -119,12 +122,18 @@ def _of_machine(facts: HostFacts) -> Iterator[Symptom]:
     if facts.missing_resolver:
         text = f"the kubelet starts no pod without {facts.missing_resolver}, which is missing"
         yield Symptom(Part.RESOLVER, "", text, "restore that file, or start the service that writes it")
+    if facts.directory_failure:
+        yield Symptom(Part.DIRECTORY, "", f"the kubelet can make no directory for a pod in {facts.directory_failure}", _DIRECTORY_REMEDY)
+    elif facts.has_silent_directory:
+        yield _of_test(facts, DIRECTORY_TEST)
 
 
 def _of_test(facts: HostFacts, test: str) -> Symptom:
     """Return the symptom of a host that fails this timed test."""
     if test == DISK_TEST:
         return Symptom(Part.DISK, "", "the disk of /var/lib does not answer", _DISK_REMEDY)
+    if test == DIRECTORY_TEST:
+        return Symptom(Part.DIRECTORY, "", "the disk with the data or the logs of pods does not answer", _DISK_REMEDY)
     if test == POD_TEST:
         return Symptom(Part.POD, RUNTIME, f"a pod cannot start: {facts.pod_failure}", f"read the log on the host: journalctl -u {RUNTIME}")
     if test == POD_NETWORK_TEST:

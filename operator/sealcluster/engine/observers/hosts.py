@@ -218,7 +218,7 @@ class HostObserver:
         else:
             at_once = [Part.POD, Part.UNANSWERED] if is_first_test else []
             if not is_drained:  # a disk that comes late in the reboot for an update must not end the command
-                at_once.append(Part.MOUNT)
+                at_once += [Part.MOUNT, Part.DIRECTORY]
             observation.track_symptoms(now, at_once, of_data)
         lacks_agent = bool(observation.symptoms) and (
             not self._known.cluster.reachable or name in self._known.network_verdict().without_agent

@@ -73,7 +73,7 @@ _STOPPING_JOBS = (
 """Journal steps that stop a part of a joined host's control plane. An earlier operator may have left one running."""
 _EXCLUSIVE_STOPS = frozenset({Stops.CONTROLLERS, Stops.API_SERVER, Stops.ETCD, Stops.POWER, Stops.MEMBER})
 """The disruptions that only one control-plane host may have at a time."""
-_NEEDED_FOR_A_START = frozenset({Part.DISK, Part.UNIT, Part.RESOLVER, Part.POD, Part.UNANSWERED})
+_NEEDED_FOR_A_START = frozenset({Part.DISK, Part.UNIT, Part.RESOLVER, Part.DIRECTORY, Part.POD, Part.UNANSWERED})
 """With a symptom of these parts, the container of a static pod might not start again."""
 
 T = TypeVar("T")

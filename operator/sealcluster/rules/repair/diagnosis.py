@@ -64,7 +64,7 @@ def own_symptoms(view: ClusterView, host: HostView) -> list[Symptom]:
     """Return the host's symptoms, without those for which our own work, the API or the network's DaemonSet is to blame."""
     if host.activities:  # an update, a move or a repair stops the kubelet and the static pods on purpose
         stopped = {unit for unit, state in host.facts.units.items() if state == "inactive"} if host.facts else set()
-        parts = (Part.DISK, Part.UNIT, Part.POD, Part.PROXY, Part.REGISTRY, Part.UNANSWERED)
+        parts = (Part.DISK, Part.UNIT, Part.DIRECTORY, Part.POD, Part.PROXY, Part.REGISTRY, Part.UNANSWERED)
         return [symptom for symptom in host.symptoms if symptom.part in parts and symptom.subject not in stopped]
     lacks_agent = not view.cluster.reachable or host.name in view.network.without_agent
     return [symptom for symptom in host.symptoms if symptom.part is not Part.POD_NETWORK or not lacks_agent]

@@ -111,6 +111,8 @@ def _doubts_about_units(facts: HostFacts, symptoms: Sequence[Symptom]) -> Iterat
         yield facts.content.containerd.complaint
     if facts.missing_resolver:
         yield f"{facts.missing_resolver} is missing"
+    if facts.directory_failure:
+        yield f"its pods could get no directories in {facts.directory_failure}"
     for symptom in symptoms[1:]:
         if _is_second_fault(facts, symptom):
             yield f"that would not end its other fault: {symptom.text}"

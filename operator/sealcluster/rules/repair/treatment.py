@@ -131,7 +131,7 @@ def next_step(view: ClusterView, host: HostView, cause: Symptom, sick: list[str]
     assert host.facts is not None
     if cause.part is Part.MOUNT:  # the phase guard-data names the ways on
         return None
-    if cause.part in (Part.DISK, Part.RESOLVER):  # a bad disk may not survive a reboot
+    if cause.part in (Part.DISK, Part.RESOLVER, Part.DIRECTORY):  # a bad disk may not survive a reboot
         return _needs_person(host, cause, "SealCluster does not repair that")
     may_only_lag = cause.part is Part.PROXY and not host.facts.silent_containers and _may_be_slow(host)
     if cause.part is Part.UNANSWERED or may_only_lag:

@@ -34,6 +34,19 @@ await_running='while grep -q "^State:.[TtD]" "/proc/$0/status"; do sleep 1; done
 # shellcheck disable=SC2016 # the inner shell expands them
 read_output='printf %s "$(exec "$@" 2>&1 3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&-)"'
 
+# Makes and removes a pod's directories in each of its arguments below the prefix $0, and prints the first that refuses, with the error.
+# The kubelet makes a missing parent itself, and removes what an interrupted test leaves behind.
+# shellcheck disable=SC2016 # the inner shell expands them
+make_directories='for given; do
+	parent=$0$given
+	[ -e "$parent" ] || [ -L "$parent" ] || parent=${parent%/*}
+	[ -e "$parent" ] || [ -L "$parent" ] || continue
+	pod=$parent/kube-system_sealcluster-test_$$
+	error=$(exec mkdir -p "$pod/container" 2>&1)
+	rmdir "$pod/container" "$pod" 2>/dev/null
+	[ -z "$error" ] || { printf "<%s> %s\n" "$given" "$error"; break; }
+done'
+
 # listens <port>: is it among the hexadecimal ports in $listening? With a + after it: do connections wait there?
 listens() {
 	case $listening in
@@ -49,13 +62,18 @@ test_disks() {
 	done
 	[ -e "$S/owner" ] || return 0
 	# After an error, XFS and newer versions of ext4 refuse writes but stay mounted as writable. This opens a file and writes nothing.
-	set -- dd if=/dev/null of="$S/owner" conv=nocreat,notrunc
-	# No signal ends a process that waits for a disk, so only its reader has a time limit.
-	if ! is_awaited disk && said=$(LC_ALL=C exec timeout 3 sh -c "$read_output" sh "$@" </dev/null); then
+	test_writing disk dd if=/dev/null of="$S/owner" conv=nocreat,notrunc
+}
+
+# test_writing <name> <command>...: no signal ends a process that waits for a disk, so only its reader has a time limit.
+test_writing() {
+	name=$1
+	shift
+	if ! is_awaited "$name" && said=$(LC_ALL=C exec timeout 3 sh -c "$read_output" sh "$@" </dev/null); then
 		code=0
-		report_at_once disk "$request_timeout"
+		report_at_once "$name" "$request_timeout"
 	else
-		test_patiently disk "$request_timeout" env LC_ALL=C "$@"
+		test_patiently "$name" "$request_timeout" env LC_ALL=C "$@"
 	fi
 }
 
@@ -88,7 +106,9 @@ test_kubelet() {
 	[ -s "$R/var/lib/kubelet/config.yaml" ] || return 0
 	while read -r key value; do
 		[ "$key" != resolvConf: ] || resolver=$value
+		case "$key $value" in 'podLogsDir: /'*) pod_logs=${value%/} ;; esac
 	done <"$R/var/lib/kubelet/config.yaml"
+	test_writing directories sh -c "$make_directories" "$R" /var/lib/kubelet/pods "${pod_logs:-/var/log/pods}"
 	case ${resolver:=/etc/resolv.conf} in
 	/*) [ -r "$R$resolver" ] || grep -q -e --resolv-conf "$R/var/lib/kubelet/kubeadm-flags.env" || { section missing-resolver && echo "$resolver"; } ;;
 	esac

@@ -30,10 +30,11 @@ exit 0'
 
 # test_sandbox <name of the test> <0: with a network of its own; 2: in the host's>. For a sandbox, the kubelet and crictl double their limits.
 # The request stays open five times as long as the kubelet's: the plugins of a cancelled one go on waiting, and later take an address for nobody.
+# Like each sandbox of the kubelet, it gets the runtime's seccomp profile, for which a kernel can run out of memory.
 test_sandbox() {
 	read -r uid </proc/sys/kernel/random/uuid
 	sandbox='{"metadata": {"name": "sealcluster-test", "namespace": "kube-system", "uid": "'$uid'"}, "dns_config": {"servers": ["127.0.0.1"]},
-		"linux": {"cgroup_parent": "system.slice", "security_context": {"namespace_options": {"network": '$2'}}}}'
+		"linux": {"cgroup_parent": "system.slice", "security_context": {"namespace_options": {"network": '$2'}, "seccomp": {"profile_type": 0}}}}'
 	await_test "$1" "$POD_WAIT" "$((2 * request_timeout))" sh -c "$run_sandbox" "$cri_endpoint" "$((5 * request_timeout))" "$sandbox"
 }
 
