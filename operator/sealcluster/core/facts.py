@@ -155,6 +155,8 @@ class ObservedMember:
 
 DEFAULT_QUOTA = 2 << 30
 """Bytes to which etcd limits its database unless --quota-backend-bytes says otherwise."""
+FULL = 0.9
+"""Share of the quota from which a member has no room. An alarm that is cleared above it would soon be back."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,6 +20,7 @@ from sealcluster.api import RESTORE_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import StateConflict
 from sealcluster.core.etcd.quorum import etcd_state
+from sealcluster.core.facts import FULL
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import HOST_PODS_JOB, RETURN_JOB
 from sealcluster.core.ops import (
@@ -56,7 +57,7 @@ from sealcluster.phases.steps.etcd_lock import add_or_promote
 from sealcluster.phases.steps.requests import record_refusal
 from sealcluster.rules import waits
 from sealcluster.rules.etcd.after_restore import hosts_with_former_addresses, next_refresh, pending_after_restore
-from sealcluster.rules.etcd.health import FULL, exceeds
+from sealcluster.rules.etcd.health import exceeds
 from sealcluster.rules.etcd.restore import (
     ADMIT_JOB,
     PREPARE_JOB,

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.etcd.quorum import etcd_state
-from sealcluster.core.facts import EtcdDatabase, EtcdFacts
+from sealcluster.core.facts import FULL, EtcdDatabase, EtcdFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import DEFRAGMENT_JOB, ETCD_QUOTA_JOB
 from sealcluster.core.ops import ClearSpaceAlarm, DefragmentEtcd, Job, RaiseEtcdQuota
@@ -20,7 +20,7 @@ from sealcluster.core.safety.permits import OUT_OF_SERVICE, UPKEEP
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.disruption.disruption import reason_not_to_disrupt
-from sealcluster.rules.etcd.health import CORRUPT, FULL, MIB, NEARLY_FULL, NOSPACE, alarms, exceeds, in_quorum
+from sealcluster.rules.etcd.health import CORRUPT, MIB, NEARLY_FULL, NOSPACE, alarms, exceeds, in_quorum
 from sealcluster.rules.etcd.quota import interrupted_raises, quota_with_room
 from sealcluster.rules.etcd.snapshots import STARTUP_DELAY
 from sealcluster.rules.rollout.approval import closed_window, missing_approval

@@ -164,7 +164,7 @@ class InitControlPlane(Phase):
             await _send_snapshot(context, view.state, host)
         inputs = cluster_inputs(view)
         etcd_image = image_of_new_member(view, host)
-        node = patched_node_inputs(view, host, etcd_image)
+        node = patched_node_inputs(view, host, patches_etcd=bool(etcd_image))
         dns_patch = dns_patch_for_init(inputs.minor)
         if dns_patch:
             node = replace(node, patches=paths.KUBEADM_PATCHES)

@@ -69,6 +69,18 @@ async def test_the_first_control_plane_host_upgrades_the_cluster_and_keeps_certi
     assert list(older.parent.iterdir()) == [older], "only the copy of etcd's data that this upgrade made is removed"
 
 
+@pytest.mark.privileged
+async def test_no_attempt_leaves_a_copy_of_etcd_and_the_next_removes_that_of_an_interrupted_one(m1, calls):
+    persons, interrupted = (m1.file(f"/etc/kubernetes/tmp/kubeadm-backup-etcd-{number}") for number in (0, 1))
+    persons.mkdir(parents=True)
+    interrupted.mkdir()
+    (m1.box.state / "others-etcd-copies").write_text(f"{persons}\n")
+    for code in (1, 1, 0):
+        m1.file("/code").write_text(str(code))
+        assert (await do(m1, KubeadmUpgrade(ROOT, "v1.35.2", "n1", "control-plane", first=True))).rc == code
+        assert list(persons.parent.iterdir()) == [persons]
+
+
 async def test_a_control_plane_host_returns_to_its_static_pods_from_before_the_upgrade(m1, calls):
     before = {
         name: f"    image: registry.example/{name}:v1.34.4\n"

@@ -33,7 +33,7 @@ SITUATIONS = {
 
 
 @pytest.mark.parametrize(("commands", "failure"), SITUATIONS.values(), ids=SITUATIONS)
-def test_a_directory_that_the_kubelet_could_not_make_is_named_and_the_test_leaves_none(tmp_path, commands, failure):
+def test_a_directory_that_the_kubelet_could_not_make_is_named_and_the_test_leaves_none(needs_privileged, tmp_path, commands, failure):
     with private_host(tmp_path) as host:
         host.run(f"{JOINED}\n{commands}")
         before = host.run("find /var/log /var/lib/kubelet /srv")

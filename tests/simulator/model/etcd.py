@@ -111,6 +111,11 @@ class EtcdCluster:
         self._grow(size)
         self.alarms |= {EtcdAlarm("NOSPACE", m.id) for m in self.members.values() if m.size >= self.quota(m) and self.alive(m)}
 
+    def catch_up(self, member: Member) -> None:
+        """Give a new member the database. Kubernetes writes all the time, so one whose quota is too low raises NOSPACE at once."""
+        if self.database(member).size >= self.quota(member):
+            self.alarms.add(EtcdAlarm("NOSPACE", member.id))
+
     def _grow(self, size: int) -> None:
         self.objects += size
         self.revision += 1

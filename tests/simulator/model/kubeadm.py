@@ -291,7 +291,7 @@ async def join(run: Execution, op: KubeadmJoin) -> None:
     kube = await _discover(run, config)
     if config.control_plane:
         api_server_files.fetch(machine, kube)
-        await _join_control_plane(run, config, kube, op.etcd_image)
+        await _join_control_plane(run, config, kube, op)
         copy_manifests(machine)
         api_server_files.remove_unused(machine)
     else:
@@ -388,7 +388,7 @@ async def _register_later(run: Execution, node: configs.NodeConfig, kube: ModelK
         await asyncio.sleep(5.0)
 
 
-async def _join_control_plane(run: Execution, config: configs.JoinConfig, kube: ModelKube, etcd_image: str) -> None:
+async def _join_control_plane(run: Execution, config: configs.JoinConfig, kube: ModelKube, op: KubeadmJoin) -> None:
     """Join the control plane. The new etcd member starts as a learner and is then promoted. Members join one at a time."""
     with contextlib.ExitStack() as turn:
         turn.enter_context(run.model.changing_members(kube, run.machine.name))
@@ -396,7 +396,7 @@ async def _join_control_plane(run: Execution, config: configs.JoinConfig, kube: 
         write_manifests(run, kube)
         await register(run, config, kube)
         member = await _add_member(run, config, kube)
-        await _start_member(run, kube, member, etcd_image)
+        await _start_member(run, kube, member, op)
         if version_numbers(kube.version) >= (1, 33):
             turn.close()
         await run.until(
@@ -418,17 +418,20 @@ async def _add_member(run: Execution, config: configs.JoinConfig, kube: ModelKub
         await run.spend(0.1)
 
 
-async def _start_member(run: Execution, kube: ModelKube, member: Member, image: str) -> None:
+async def _start_member(run: Execution, kube: ModelKube, member: Member, op: KubeadmJoin) -> None:
     if member.started and run.model.control_planes.member_of(run.machine) != member.id:
         await run.spend(2.0)
         raise Failed(1, "error execution phase etcd-join: the member has lost its data: tocommit is out of range [lastIndex(0)]")
     run.machine.files.write(ETCD_DATA, f"{kube.etcd.id}/{member.id}".encode())
-    run.machine.files.write(f"{MANIFESTS}/etcd.yaml", _etcd_manifest(kube, run.machine, image), 0o600)
+    run.machine.files.write(f"{MANIFESTS}/etcd.yaml", _etcd_manifest(kube, run.machine, op.etcd_image), 0o600)
+    if op.etcd_quota and f"directory: {KUBEADM_PATCHES}".encode() in op.config:
+        etcd_tuning.put(run.machine, {**etcd_tuning.of(run.machine), etcd_tuning.QUOTA: str(op.etcd_quota)})
     await run.until(
         ETCD_TIMEOUT, "waiting for the new etcd member", lambda: run.model.control_planes.etcd_runs(run.machine, member, run.now)
     )
     member.started = True
     await run.spend(1.0, "learner-sync")
+    kube.etcd.catch_up(member)
     await run.until(ETCD_TIMEOUT, "promoting the etcd learner", lambda: try_promote(kube, member))
 
 

@@ -5,9 +5,13 @@ from __future__ import annotations
 from dataclasses import field
 from typing import Annotated
 
+from sealcluster.core.facts import DEFAULT_QUOTA, FULL
 from sealcluster.core.ops.declaration import Op, operation, tokens_in
 from sealcluster.core.ops.inputs import Certificate, File, Inputs, Word, Words, word
 from sealcluster.core.safety.authorisation import Loss
+
+QUOTA_RULE = {"default_quota": DEFAULT_QUOTA, "full_percent": round(100 * FULL)}
+"""The inputs with which a script tells whether etcd is full."""
 
 
 def _loss_of_member(op: EtcdMember) -> Loss | None:
@@ -54,6 +58,9 @@ class ClearSpaceAlarm(Op):
 @operation(script="op_admit_writes", repeatable=True, secrets={}, unit="", destroys=None)
 class AdmitWrites(Op):
     """Clear all alarms that a restored etcd has inherited. If it is full, drop its history and shrink its database."""
+
+    def inputs(self) -> Inputs:
+        return Inputs({**QUOTA_RULE})
 
 
 @operation(script="op_patch_etcd", repeatable=False, secrets={}, unit="", destroys=None)

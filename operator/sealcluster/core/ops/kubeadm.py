@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from sealcluster.core.ops.declaration import Op, operation, tokens_in
+from sealcluster.core.ops.etcd import QUOTA_RULE
 from sealcluster.core.ops.inputs import File, Inputs, Value, Words, word, words
 from sealcluster.core.safety.authorisation import Loss
 
@@ -67,6 +68,7 @@ class KubeadmInit(Op):
             "peer": url,
             "patches": self.patches,
             "etcd_image": self.etcd_image,
+            **QUOTA_RULE,
         }
         return self.kubelet.put_into(Inputs(values)).put("in/config", self.config).put_files(self.files)
 
@@ -98,10 +100,12 @@ class KubeadmJoin(Op):
     """True if the pod network makes the Node Ready only when pods can start, so that the join need not keep them away."""
     etcd_image: str = ""
     """As in `KubeadmInit`."""
+    etcd_quota: int = 0
+    """Bytes that etcd gets as its quota in place of the cluster's setting, by such a patch; -1: no quota, 0: that setting."""
 
     def inputs(self) -> Inputs:
         values: dict[str, Value] = dict(zip(("own_address", "api_name", "api_port"), self.own_api, strict=True))
-        values["etcd_image"] = self.etcd_image
+        values |= {"etcd_image": self.etcd_image, "etcd_quota": self.etcd_quota}
         values |= {"role": self.role, "server": self.server, "hardened": self.hardened, "patches": self.patches}
         inputs = Inputs(values | {"network_images": self.network_images, "cni_config_last": self.cni_config_last})
         self.kubelet.put_into(inputs).put("in/config", self.config)

@@ -12,6 +12,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.render.kubeadm.documents import patches_directory, render_discovery, render_join
 from sealcluster.render.kubeadm.inputs import Discovery
+from sealcluster.rules.etcd.quota import quota_of_new_member
 from sealcluster.rules.etcd.versions import image_of_new_member
 from sealcluster.rules.joins.init_control_plane import static_files
 from sealcluster.rules.kubeadm.dns_patch import dns_patch_for_join
@@ -58,7 +59,9 @@ def _join_operation(view: ClusterView, host: HostView, discovery: Discovery) -> 
     """Return the operation that joins the host, with kubeadm's configuration and the files that its role needs."""
     inputs = cluster_inputs(view)
     etcd_image = image_of_new_member(view, host)
-    config = render_join(inputs, patched_node_inputs(view, host, etcd_image), discovery, control_plane=host.is_control_plane)
+    etcd_quota = quota_of_new_member(view) if host.is_control_plane else 0
+    node = patched_node_inputs(view, host, patches_etcd=bool(etcd_image or etcd_quota))
+    config = render_join(inputs, node, discovery, control_plane=host.is_control_plane)
     kubelet_server = ""
     local_api_address = ""  # if set, /etc/hosts resolves the control plane's name to it before kubelet starts
     if host.is_control_plane:
@@ -82,6 +85,7 @@ def _join_operation(view: ClusterView, host: HostView, discovery: Discovery) -> 
         config=config.encode(),
         role=role,
         etcd_image=etcd_image,
+        etcd_quota=etcd_quota,
         files=files,
         discovery=render_discovery(discovery).encode(),
         server=kubelet_server,

@@ -16,8 +16,6 @@ CORRUPT = "CORRUPT"
 MIB = 1 << 20
 NEARLY_FULL = 0.8
 """Share of the quota from which people are warned."""
-FULL = 0.9
-"""Share of the quota from which a member has no room. An alarm that is cleared above it would soon be back."""
 
 
 def answers(view: ClusterView) -> dict[str, EtcdFacts]:

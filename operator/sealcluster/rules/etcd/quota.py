@@ -5,13 +5,13 @@ from collections.abc import Iterator
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.etcd.quorum import etcd_state
-from sealcluster.core.facts import DEFAULT_QUOTA, EtcdDatabase
+from sealcluster.core.facts import DEFAULT_QUOTA, FULL, EtcdDatabase
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import ETCD_QUOTA_JOB, SETTINGS_JOB, UPGRADE_JOB
 from sealcluster.core.paths import ETCD_MANIFEST
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.etcd.health import FULL, MIB, answers, in_quorum
+from sealcluster.rules.etcd.health import MIB, answers, in_quorum
 from sealcluster.rules.names import never_ended, running_job
 from sealcluster.rules.repair.drift_repair import edited_manifests
 
@@ -22,6 +22,20 @@ def wanted_quota(view: ClusterView) -> int | None:
     if not re.fullmatch(r"0|[1-9][0-9]{0,17}", text):
         return None
     return int(text) or DEFAULT_QUOTA
+
+
+def quota_of_new_member(view: ClusterView) -> int:
+    """Return the quota that a joining member needs in place of the spec's; 0 if that is enough, and -1 for none.
+
+    People raise it by hand in the manifests. A member with less gets the same database, and its alarm stops the writes of all.
+    """
+    wanted = wanted_quota(view)
+    quotas = [etcd.database.quota for etcd in answers(view).values()]
+    if wanted is None or not quotas:
+        return 0
+    if not all(quotas):
+        return -1
+    return max(quotas) if max(quotas) > wanted else 0
 
 
 def quota_with_room(view: ClusterView, host: HostView, database: EtcdDatabase) -> int | None:

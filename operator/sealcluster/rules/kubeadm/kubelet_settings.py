@@ -36,10 +36,10 @@ def kubelet_patches(view: ClusterView, host: HostView) -> KubeletPatches:
     return KubeletPatches(defaults=text, own=host.kubelet_text)
 
 
-def patched_node_inputs(view: ClusterView, host: HostView, etcd_image: str) -> NodeInputs:
+def patched_node_inputs(view: ClusterView, host: HostView, *, patches_etcd: bool) -> NodeInputs:
     """Return the host's values for `kubeadm init` and `join`, which take the directory of patches only from their configuration."""
     node = node_inputs(view, host)
-    has_patches = kubelet_patches(view, host) != KubeletPatches() or bool(etcd_image)
+    has_patches = kubelet_patches(view, host) != KubeletPatches() or patches_etcd
     return replace(node, patches=KUBEADM_PATCHES) if has_patches else node
 
 

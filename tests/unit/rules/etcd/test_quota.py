@@ -5,7 +5,7 @@ from sealcluster.core.facts import EtcdDatabase, StaticPod
 from sealcluster.core.journal_steps import ETCD_QUOTA_JOB, SETTINGS_JOB, UPGRADE_JOB
 from sealcluster.core.paths import ETCD_MANIFEST
 from sealcluster.core.plan import Problem
-from sealcluster.rules.etcd.quota import interrupted_raises, quota_too_low, quota_with_room
+from sealcluster.rules.etcd.quota import interrupted_raises, quota_of_new_member, quota_too_low, quota_with_room
 from tables import table
 from unit.core.situations import CONTROL_PLANE, Says, cluster, entry, etcd, facts, job, on, ran, spec, unconfigured, unreachable
 
@@ -72,3 +72,19 @@ def test_which_raise_is_repeated(situation, quotas):
 def test_no_update_lowers_the_quota_until_etcd_is_full(situation, is_refused):
     problem = Problem(Reason.INVALID_SPEC, Says("on m1", "1000 bytes"), "", "rollout", Says("quota-backend-bytes"), cluster=True)
     assert list(quota_too_low(cluster(NEW_QUOTA, situation), "rollout")) == ([problem] if is_refused else [])
+
+
+@table(
+    "situation, given",
+    {
+        "the members have the spec's": ([], 0),
+        "they have less": (database(1, 999), 0),
+        "people have raised it": (database(1, 1001), 1001),
+        "only on one member": (etcd("m2", database=EtcdDatabase(1, quota=5000)), 5000),
+        "people have turned it off": (database(1, 0), -1),
+        "the spec turns it off": ([database(1, 0), quota("-1")], 0),
+        "no member answers": ([unreachable(name) for name in CONTROL_PLANE], 0),
+    },
+)
+def test_a_new_member_gets_no_lower_quota_than_the_others_have(situation, given):
+    assert quota_of_new_member(cluster(quota("1000"), database(1, 1000), situation)) == given

@@ -58,7 +58,7 @@ def test_the_default_reservation(situation, patch):
     },
 )
 def test_when_kubeadm_gets_our_patches(situation, etcd_image, has_patches):
-    assert bool(ask(partial(patched_node_inputs, etcd_image=etcd_image), "w1", situation).patches) is has_patches
+    assert bool(ask(partial(patched_node_inputs, patches_etcd=bool(etcd_image)), "w1", situation).patches) is has_patches
 
 
 @table(

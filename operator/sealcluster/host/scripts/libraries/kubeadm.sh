@@ -1,5 +1,5 @@
 # Functions for the scripts that run kubeadm or undo its work.
-# Uses: kubelet marking removal static_pods
+# Uses: journal kubelet marking removal static_pods
 
 # PATH leads to the cluster's own kubeadm, installed by the image's init script.
 # Writes root's kubeconfig, unless somebody else's is there. The digest of ours is on record, because `kubeadm reset` deletes admin.conf.
@@ -99,7 +99,7 @@ reset_kubeadm() {
 		remove_tree "$path"
 	done
 	disown_etcd_data
-	rm -rf "$R"/etc/kubernetes/*.conf "$S/requests" "$S/requests.new" "$S/manifests" "$S/restarting" "$S/on-trial" "$S/patches" "$S/kubelet-former"
+	rm -rf "$R"/etc/kubernetes/*.conf "$S/requests" "$S/requests.new" "$S/manifests" "$S/restarting" "$S/on-trial" "$S/patches" "$S/kubelet-former" "$S/others-etcd-copies"
 	restore_foreign_files
 }
 
@@ -139,22 +139,31 @@ has_own_patches() {
 
 # patch_etcd_image <image>: adds a patch that gives etcd this image, unless it is empty. The user's patches come later, so they win.
 patch_etcd_image() {
-	forget_etcd_image
 	[ -n "$1" ] || return 0
 	mkdir -p "$S/patches/0-etcd" &&
 		printf '{"spec":{"containers":[{"name":"etcd","image":"%s"}]}}\n' "$1" >"$S/patches/0-etcd/etcd+strategic.json" ||
 		fail "writing the patch of etcd failed: $(disk_usage "$S")"
 }
 
-# If that patch stayed, no upgrade would change etcd's version.
-forget_etcd_image() {
+# patch_etcd_quota <bytes>: the same for its quota. Of two equal flags, etcd takes the last.
+patch_etcd_quota() {
+	[ "$1" != 0 ] || return 0
+	mkdir -p "$S/patches/0-etcd" &&
+		printf '[{"op":"add","path":"/spec/containers/0/command/-","value":"--quota-backend-bytes=%s"}]\n' "$1" >"$S/patches/0-etcd/etcd+json.json" ||
+		fail "writing the patch of etcd failed: $(disk_usage "$S")"
+}
+
+# If these patches stayed, no upgrade would change etcd's version, and no setting its quota.
+forget_etcd_patches() {
 	[ ! -d "$S/patches/0-etcd" ] || rm -r "$S/patches/0-etcd" || fail "removing $S/patches/0-etcd failed"
 }
 
 # kubeadm takes only one directory, and applies its subdirectories in alphabetical order. So if the host has patches of ours, the user's are
-# copied between them, and `patches` then names that directory. Only init and join have an `etcd_image`.
+# copied between them, and `patches` then names that directory. Only init and join have an `etcd_image`, and only a join an `etcd_quota`.
 combine_patches() {
+	forget_etcd_patches
 	patch_etcd_image "${etcd_image-}"
+	patch_etcd_quota "${etcd_quota:-0}"
 	has_own_patches || return 0
 	require_patches
 	chmod 700 "$S/patches" && rm -rf "$S/patches/2-user" && { [ -z "$patches" ] || cp -R -L "$R$patches/." "$S/patches/2-user"; } ||
@@ -162,14 +171,29 @@ combine_patches() {
 	patches=${S#"$R"}/patches
 }
 
+etcd_copies() {
+	find "$R/etc/kubernetes/tmp" -maxdepth 1 -name 'kubeadm-backup-etcd-*' 2>/dev/null
+}
+
+# kubeadm leaves a copy of etcd's data with each attempt, which would fill the disk. There is a snapshot. Copies from before our attempt stay.
+remove_etcd_copies() {
+	[ -e "$S/others-etcd-copies" ] || return 0
+	etcd_copies | grep -v -x -F -f "$S/others-etcd-copies" | while IFS= read -r copy; do rm -rf "$copy"; done
+	rm -f "$S/others-etcd-copies" && sync "$S"
+}
+
 # kubeadm_upgrade <argument>...: runs `kubeadm upgrade` without these checks:
 # SystemVerification: kernels without a configuration file. CreateJob: its pod finds no place on a drained lone node.
 # ControlPlaneNodesReady: we have checked that, and a cordoned node is fine.
 # ImagePull: the images were pulled through the host's image service, which may know them by other names than containerd does.
 kubeadm_upgrade() {
+	remove_etcd_copies # those of an attempt that was interrupted
+	replace "$S/others-etcd-copies" "$(etcd_copies)" || fail "upgrading: writing $S/others-etcd-copies failed: $(disk_usage "$S")"
 	watching_pods as_node "$kubeadm" upgrade "$@" --certificate-renewal=false \
-		--ignore-preflight-errors=SystemVerification,CreateJob,ControlPlaneNodesReady,ImagePull ${patches:+"--patches=$R$patches"} && return
+		--ignore-preflight-errors=SystemVerification,CreateJob,ControlPlaneNodesReady,ImagePull ${patches:+"--patches=$R$patches"}
 	upgrade_rc=$?
+	remove_etcd_copies
+	[ "$upgrade_rc" != 0 ] || return 0
 	[ -z "$crashed" ] || roll_back_pods || fail "$crashed keeps crashing, and restoring the static pods failed: $(disk_usage "$R/etc")"
 	return "$upgrade_rc"
 }

@@ -1,5 +1,5 @@
 # Functions for `kubeadm init` on the content of a snapshot, after all control-plane hosts were lost.
-# Uses: etcd_data etcd_space static_pods
+# Uses: etcd_data etcd_writes static_pods
 
 # rebuild_etcd: makes the snapshot in the host's store etcd's data. No etcd has run here, so kubeadm's configuration tells where they belong.
 rebuild_etcd() {

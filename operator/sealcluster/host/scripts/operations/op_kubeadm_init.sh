@@ -1,6 +1,6 @@
 # Runs `kubeadm init`, on an empty etcd or on the content of a snapshot.
 # Uses: kubeadm marking rebuild images api_server_files
-# Inputs: directory hardened snapshot member peer patches etcd_image in/config in/files in/patch-defaults in/patch-host
+# Inputs: directory hardened snapshot member peer patches etcd_image default_quota full_percent in/config in/files in/patch-defaults in/patch-host
 keep=$R$directory/etc
 mkdir -p "$keep" && chmod 700 "$keep" || fail "initializing: making $keep failed"
 put_all "$R" || fail "initializing: writing the files that the API server mounts failed"
@@ -20,7 +20,7 @@ ignored=SystemVerification
 skip=$(skipping kubeconfig)
 ${snapshot:+with_writable_etcd} watching_pods kubeadm init --config "$keep/kubeadm-init.yaml" --skip-certificate-key-print --skip-token-print \
 	--ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
-forget_etcd_image
+forget_etcd_patches
 # With systemd-resolved, init stores this host's resolvConf for all kubelets, and a host without that file could start no pod. On its own, the phase
 # stores only what the configuration says. Each host adds the path when it joins.
 if grep -qs '^resolvConf: /run/systemd/resolve/' "$R/var/lib/kubelet/config.yaml"; then

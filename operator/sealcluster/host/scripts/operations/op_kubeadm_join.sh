@@ -1,6 +1,6 @@
 # Runs `kubeadm join` on a worker or a control-plane host.
 # Uses: kubeadm marking managed hosts images api_server_files first_pods
-# Inputs: role server hardened own_address api_name api_port network_images cni_config_last patches etcd_image in/config in/discovery in/files in/remove in/patch-defaults in/patch-host
+# Inputs: role server hardened own_address api_name api_port network_images cni_config_last patches etcd_image etcd_quota in/config in/discovery in/files in/remove in/patch-defaults in/patch-host
 
 # Moves the certificate and the key from kubelet.conf to where kubelet renews them. With them, kubelet registers its Node as soon as an API server
 # answers. Otherwise it would first ask for a certificate, with growing delays while the host's own API server starts.
@@ -86,7 +86,7 @@ fi
 [ -n "$cni_config_last" ] || hold_pods "$network_images"
 # The configuration contains the bootstrap token, so it stays in the job's inputs, which are deleted when the job ends.
 watching_pods ${own_address:+past_own_address} kubeadm join --config in/config --ignore-preflight-errors="$ignored" ${skip:+"$skip"} || exit
-forget_etcd_image
+forget_etcd_patches
 admit_pods || fail "joining: removing the condition NetworkUnavailable from the Node failed"
 if [ "$role" = control-plane ]; then
 	keep_manifests || fail "joining: copying the static pod manifests failed"

@@ -45,7 +45,6 @@ drop_flag() {
 drop_flag 27 --container-runtime
 drop_flag 35 --pod-infra-container-image
 
-: >in/began
 if [ -n "$first" ]; then
 	upgrade_by_stages apply "$version" --yes || exit
 else
@@ -54,8 +53,6 @@ fi
 
 if [ "$role" = control-plane ]; then
 	rm -rf "$S/manifests/healthy" && keep_manifests || fail "upgrading: copying the static pod manifests failed"
-	# kubeadm leaves a copy of etcd's data with each upgrade. There is a snapshot, and several minor versions in a row would fill the disk.
-	find "$R/etc/kubernetes/tmp" -maxdepth 1 -name 'kubeadm-backup-etcd-*' -newer in/began -exec rm -rf {} + 2>/dev/null
 fi
 if [ -n "$parts" ]; then
 	rm -rf "$tools" "$tools.parts"
