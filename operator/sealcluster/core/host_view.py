@@ -55,6 +55,8 @@ class HostView:
     """Set if `error` is about a key that the host itself has shown, and that no other host has."""
     missing_certificates: tuple[str, ...] = ()
     """Leaf certificates that a control-plane host needs and that are absent, foreign or lack a name."""
+    premature_certificates: tuple[str, ...] = ()
+    """Its certificates that begin in the future. Those that a control-plane host needs are among the missing ones."""
     soonest_expiry: float | None = None
     kubelet_expiry: float | None = None
     """When the client certificate of its kubelet expires."""

@@ -339,6 +339,7 @@ def _host_view(known: Knowledge, name: str, now: float) -> HostView:
         host_key=observation.host_key,
         refused_key=observation.refused_key,
         missing_certificates=observation.missing_certificates,
+        premature_certificates=observation.premature_certificates,
         soonest_expiry=observation.expiry,
         kubelet_expiry=observation.kubelet_expiry,
         kubelet_of_other_authority=observation.kubelet_of_other_authority,

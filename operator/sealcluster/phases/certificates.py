@@ -36,6 +36,8 @@ from sealcluster.rules.keys.certificates import (
     expires_soon,
     hosts_with_old_authorities,
     kubelet_expired,
+    kubelet_is_premature,
+    lacks_begun_certificate,
     new_key_set,
     parse_requests,
     pending_restart_digest,
@@ -44,6 +46,7 @@ from sealcluster.rules.keys.certificates import (
 from sealcluster.rules.keys.custom_cas import expiry_warning
 from sealcluster.rules.kubeadm.kubeadm_inputs import certificate_policy, with_present_names
 from sealcluster.rules.names import API_SERVER_JOB, RESTART_CONTROLLERS_JOB
+from sealcluster.rules.preflight.checks import MAX_BEHIND_SIGNER
 from sealcluster.rules.rotation.retired_keys import hosts_with_retired_keys
 from sealcluster.rules.safety.gate import Gate
 
@@ -134,6 +137,8 @@ class Certificates(Phase):
             waiting_for = waits.AUTHORITIES
         elif not _has_rootfs(view, host):
             waiting_for = waits.ITS_ROOTFS
+        elif view.initialized and clock_error(view) < -MAX_BEHIND_SIGNER:  # they would begin in the hosts' future
+            waiting_for = wrong_clock(view)
         why = _describe_missing(host.missing_certificates)
         return Action(self.name, ISSUE, host.name, why=why, waiting_for=waiting_for, parallel=self.name)
 
@@ -154,12 +159,14 @@ class Certificates(Phase):
 
         It stops nothing, but waits like the restart that follows it, unless the certificates are about to expire or retired.
         """
-        if host.missing_certificates:
+        if lacks_begun_certificate(host):
+            why = f"not valid yet: {short_list(host.premature_certificates, most=2)}"
+        elif host.missing_certificates:
             why = _describe_missing(host.missing_certificates)
         else:
             why = f"two thirds of their life have passed: {short_list(certificates_to_renew(view, host), most=2)}"
         waiting_for = wrong_clock(view)
-        is_urgent = expires_soon(view, host) or host in hosts_with_retired_keys(view)
+        is_urgent = expires_soon(view, host) or lacks_begun_certificate(host) or host in hosts_with_retired_keys(view)
         if not waiting_for and not is_urgent:
             waiting_for = _renewal_waits_for(view, host)
         return Action(self.name, RENEW, host.name, why=why, waiting_for=waiting_for)
@@ -264,8 +271,7 @@ def _validity(view: ClusterView, plan: PhasePlan) -> ConditionValue:
     if expiry < now:
         return ConditionValue.false(Reason.CERTIFICATE_EXPIRING, f"a certificate on {name} has expired{why}")
     for host in view.desired_hosts:
-        if kubelet_expired(view, host) and not host.set_aside:
-            message = f"the kubelet's certificate on {host.name} has expired"
+        if message := _other_invalid_certificate(view, host):
             return ConditionValue.false(Reason.CERTIFICATE_EXPIRING, message)
     renewal_is_ahead = any(now < time < expiry for time in view.hosts[name].renewals.values())
     if expiry < now + MONTH and not renewal_is_ahead:
@@ -275,6 +281,17 @@ def _validity(view: ClusterView, plan: PhasePlan) -> ConditionValue:
     if warning := expiry_warning(view):
         return ConditionValue.true(Reason.CERTIFICATE_EXPIRING, warning)
     return ConditionValue.true()
+
+
+def _other_invalid_certificate(view: ClusterView, host: HostView) -> str:
+    """Return the message for a host in service with a certificate that has not begun, or whose kubelet's has expired; else empty."""
+    if host.set_aside:
+        return ""
+    if kubelet_expired(view, host):
+        return f"the kubelet's certificate on {host.name} has expired"
+    if lacks_begun_certificate(host) or kubelet_is_premature(view, host):
+        return f"a certificate on {host.name} is not valid yet"
+    return ""
 
 
 def certificates_to_renew(view: ClusterView, host: HostView) -> tuple[str, ...]:

@@ -70,7 +70,7 @@ def _why_write(view: ClusterView) -> str | None:
         return None
     if view.kubeconfig_renewal:
         return "two thirds of its certificate's life have passed"
-    return "the CAs were rotated"  # which sets the time of its renewal to 0
+    return "the CAs were rotated, or its certificate is not valid yet"  # which sets the time of its renewal to 0
 
 
 def _has_good_server(view: ClusterView) -> bool:

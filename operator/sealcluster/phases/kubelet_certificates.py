@@ -23,7 +23,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.kubelet_certificates import renew_kubelet, trusted_ca
 from sealcluster.rules import waits
-from sealcluster.rules.keys.certificates import kubelet_expired, kubelet_fell_back
+from sealcluster.rules.keys.certificates import kubelet_expired, kubelet_fell_back, kubelet_is_premature
 
 APPROVE = ActionType("approve", "approve the kubelet's serving certificate", Stops.NOTHING, only_api=True)
 REPLACE = ActionType(
@@ -133,6 +133,8 @@ def _why_replace(view: ClusterView, host: HostView) -> str | None:
     """Return why the kubelet needs certificates from us, or None if it does not."""
     if kubelet_expired(view, host):
         return "they have expired"
+    if kubelet_is_premature(view, host):
+        return "they are not valid yet"
     if kubelet_fell_back(view, host):
         return "another CA than the cluster's signed them"
     has_failed = any(symptom.subject == KUBELET for symptom in host.symptoms)

@@ -17,7 +17,7 @@ from sealcluster.core.errors import TerminalError
 from sealcluster.core.keys.kubeconfigs import one_line
 from sealcluster.core.keys.renewal import renewal_time
 from sealcluster.core.ports import PKI, CertificatePolicy, NodeIdentity
-from sealcluster.core.rotation.authorities import in_use, replaced
+from sealcluster.core.rotation.authorities import certificates, in_use, replaced
 from sealcluster.pki.authority import Authority, discovery_hash, is_successor
 from sealcluster.pki.bundle import ClusterPKI, add_successors, create_pki, create_service_account_key, load_pki
 from sealcluster.pki.chains import to_pem
@@ -105,7 +105,12 @@ class Certificates:
     def is_of_other_authority(self, pki: PKI, pem: str) -> bool:
         return not is_signed_by(pem, _loaded(pki).ca)
 
-    def kubeconfig_renewal(self, pki: PKI, text: str) -> float | None:
+    def is_premature(self, pki: PKI, pem: str, now: float) -> bool:
+        if _beginning(pem) <= now:
+            return False
+        return all(_beginning(ca) <= now for pair in (pki.ca, pki.etcd, pki.proxy) for ca in certificates(pair))
+
+    def kubeconfig_renewal(self, pki: PKI, text: str, now: float) -> float | None:
         """When the client certificate in an admin kubeconfig is to be renewed. None if it ends with its CA, or if somebody else wrote the text."""
         certificate, ca = _CLIENT_CERTIFICATE.search(text), _loaded(pki).ca
         try:
@@ -114,7 +119,7 @@ class Certificates:
             client = base64.b64decode(certificate[1]).decode()
             if replaced(pki) and (not is_signed_by(client, ca) or one_line(in_use(pki.ca)[0]) not in text):
                 return 0.0
-            return _renewal(client, ca)
+            return 0.0 if self.is_premature(pki, client, now) else _renewal(client, ca)
         except ValueError:
             return None
 
@@ -161,6 +166,15 @@ class Certificates:
             for name, request in requests.items()
             if name in leaves
         }
+
+
+@lru_cache(maxsize=256)
+def _beginning(pem: str) -> float:
+    """Return a certificate's notBefore in seconds since the epoch; 0 for other text, which counts as missing."""
+    try:
+        return read_certificate(pem, "to check its beginning").not_before.timestamp()
+    except TerminalError:
+        return 0.0
 
 
 def _renewal(pem: str, ca: Authority) -> float | None:

@@ -4,8 +4,11 @@ import asyncio
 
 import pytest
 
+from sealcluster.api.conditions import ConditionType
 from sim.simulate import cluster
 from simulator import clock, invariants
+from simulator.model import expiry
+from simulator.model.machine import KUBELET_CERTIFICATE
 from simulator.simulation import Simulation
 
 HOURS = 7200.0
@@ -66,3 +69,25 @@ def test_a_jump_changes_nothing_on_a_finished_cluster(jump):
         assert operator.effects.names[done:] == []
 
     simulate(scenario)
+
+
+def test_certificates_that_were_renewed_in_the_future_are_replaced_once_the_clock_is_right():
+    async def scenario(sim):
+        operator, host = sim.start(), sim.model.machine("m1")
+        await sim.until(lambda r: r.ready, 3000)
+
+        def beginnings():
+            kubeconfig = sim.management.kubeconfig
+            texts = (*map(host.files.text, (expiry.API_SERVER_CERTIFICATE, KUBELET_CERTIFICATE)), kubeconfig[kubeconfig.index("-----BEGIN") :])
+            return [expiry.beginning(text) for text in texts]
+
+        host.skew = operator.clock.offset = 11 * 365 * 86400.0  # it runs on the cluster's only host
+        await asyncio.sleep(600)
+        assert min(beginnings()[:2]) > sim.model.now()
+        host.skew = operator.clock.offset = 0.0
+        await sim.until(lambda r: "not valid yet" in r.conditions[ConditionType.CERTIFICATES_VALID].message, 120)
+        await asyncio.sleep(600)
+        assert max(beginnings()) < sim.model.now()
+        assert operator.last.ready
+
+    simulate(scenario, cluster("m1"))

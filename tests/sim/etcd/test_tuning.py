@@ -47,6 +47,22 @@ def test_flags_are_set_and_removed_member_by_member():
     simulate(cluster(*THREE), scenario)
 
 
+def test_a_new_member_gets_the_quota_that_people_have_raised_by_hand():
+    async def scenario(sim):
+        await sim.settled()
+        for name in THREE:
+            etcd_tuning.put(sim.machine(name), LARGE)
+            await asyncio.sleep(MINUTE)
+        sim.kube.etcd.write(3000 * MIB)
+        await asyncio.sleep(2 * MINUTE)
+        await sim.apply(cluster("m1", "m2", "m4"))
+        sim.kube.etcd.write(1000)
+        assert not sim.kube.etcd.alarms
+        assert have(sim, LARGE, ("m1", "m2", "m4"))
+
+    simulate(cluster(*THREE), scenario)
+
+
 def test_a_refused_value_is_tried_once_and_a_new_host_does_not_get_it():
     async def scenario(sim):
         await sim.settled()

@@ -17,7 +17,7 @@ from sealcluster.core.rotation.service_account_keys import signing_key
 from sealcluster.pki.chains import to_pem
 from sealcluster.pki.custom import read_custom
 from sealcluster.pki.encryption import encryption_config
-from simulator.model import certificate_texts
+from simulator.model import certificate_texts, expiry
 from simulator.model.timing import Timing
 
 _ISSUER = {
@@ -135,10 +135,16 @@ class ModelCerts:
         """True if the CA that signs now has not signed this certificate."""
         return bool(certificate_texts.read(pem)["issuer"] != self._signature(pki, "client")["issuer"])
 
-    def kubeconfig_renewal(self, pki: PKI, text: str) -> float | None:
+    def is_premature(self, pki: PKI, pem: str, now: float) -> bool:
+        """True if the certificate begins later. The model's CAs have no beginning."""
+        return expiry.beginning(pem) > now
+
+    def kubeconfig_renewal(self, pki: PKI, text: str, now: float) -> float | None:
         """The same for the client certificate in an admin kubeconfig."""
         content = certificate_texts.read(text[text.index("-----BEGIN") :])
         if content["issuer"] != self._signature(pki, "admin.conf")["issuer"] or certificate_texts.identity(in_use(pki.ca)[0]) not in text:
+            return 0.0
+        if self.is_premature(pki, text[text.index("-----BEGIN") :], now):
             return 0.0
         return self._renewal(text[text.index("-----BEGIN") :], _end_of_issuer(pki, "admin.conf"))
 

@@ -137,7 +137,7 @@ class ControlPlanes:
         return self._etcd_running[key]
 
     def _etcd_runs(self, machine: Machine, member: Member, now: float) -> bool:
-        valid = now < expiry.ends(machine, expiry.ETCD_CERTIFICATE)
+        valid = expiry.is_valid(machine, expiry.ETCD_CERTIFICATE, now)
         binds = all(self.network.at(address) is machine for address in machine.node_ips[:1])
         starts = binds and not member.crash and not etcd_tuning.refusal(etcd_tuning.of(machine))
         return (
@@ -189,7 +189,7 @@ class ControlPlanes:
     # --- API servers -------------------------------------------------------------------------------------------
     def api_up(self, machine: Machine | None, kube: ModelKube, now: float) -> bool:
         """True if the API server on this machine answers /readyz for this cluster."""
-        if machine is None or self.of(machine) is not kube or expiry.ends(machine, expiry.API_SERVER_CERTIFICATE) <= now:
+        if machine is None or self.of(machine) is not kube or not expiry.is_valid(machine, expiry.API_SERVER_CERTIFICATE, now):
             return False
         up = self._up.get(machine.name) if self._up is not None else None
         if up is None:
@@ -326,7 +326,7 @@ class ControlPlanes:
         if not (machine.powered and machine.units.answers("kubelet") and machine.units.answers("containerd")):
             return False
         expiry.rotate_kubelet_certificate(machine, self.network.named.values(), now)
-        if expiry.ends(machine, KUBELET_CERTIFICATE) <= now:
+        if not expiry.is_valid(machine, KUBELET_CERTIFICATE, now):
             return False
         if machine.skew < -BEFORE_CERTIFICATES:
             return False

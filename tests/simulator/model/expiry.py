@@ -1,4 +1,4 @@
-"""Certificates end. Nobody talks to a server whose certificate has expired, and a kubelet renews only a valid one."""
+"""Certificates begin and end. Nobody talks to a server whose certificate is not valid, and a kubelet renews only a valid one."""
 
 from __future__ import annotations
 
@@ -11,6 +11,8 @@ from simulator.model.machine import KUBELET_CERTIFICATE, PKI, Machine
 
 API_SERVER_CERTIFICATE = f"{PKI}/apiserver.crt"
 ETCD_CERTIFICATE = f"{PKI}/etcd/server.crt"
+BACKDATE = 300.0
+"""Seconds for which a certificate is valid before the time that it names as its beginning."""
 ROTATION = 0.8
 """Part of its validity after which a kubelet asks for the next client certificate."""
 
@@ -27,6 +29,16 @@ def _life(pem: str) -> tuple[float, float]:
 def ends(machine: Machine, path: str) -> float:
     """When the certificate in this file expires."""
     return _life(machine.files.text(path))[1]
+
+
+def beginning(pem: str) -> float:
+    """When this certificate begins to be valid."""
+    return _life(pem)[0] - BACKDATE
+
+
+def is_valid(machine: Machine, path: str, now: float) -> bool:
+    """True during the life of the certificate in this file. A machine whose clock is ahead accepts it earlier."""
+    return beginning(machine.files.text(path)) <= now + max(0.0, machine.skew) and now < ends(machine, path)
 
 
 def rotate_kubelet_certificate(machine: Machine, machines: Iterable[Machine], now: float) -> None:

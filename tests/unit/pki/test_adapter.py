@@ -69,8 +69,8 @@ async def test_certificates_are_to_be_renewed_after_two_thirds_of_their_validity
     assert sorted(times) == sorted(set(signed) - {"admin.conf"})
     assert times["apiserver"] == pytest.approx(NOW + 10 * YEAR * 2 / 3, abs=300)
     kubeconfig = certs.kubeconfig(pki, "demo", "10.0.0.11", 6443, "apiserver.cluster.local", POLICY, NOW)
-    assert certs.kubeconfig_renewal(pki, kubeconfig) == times["apiserver"]
-    assert certs.kubeconfig_renewal(pki, "written: by somebody else") is None
+    assert certs.kubeconfig_renewal(pki, kubeconfig, NOW) == times["apiserver"]
+    assert certs.kubeconfig_renewal(pki, "written: by somebody else", NOW) is None
 
 
 async def test_certificates_that_end_with_their_authority_are_not_renewed(certs, pki):
@@ -110,3 +110,11 @@ async def test_the_admin_kubeconfig_is_self_contained(certs, pki, address, serve
     (context,) = document["contexts"]
     assert document["current-context"] == context["name"]
     assert context["context"] == {"cluster": cluster["name"], "user": user["name"]}
+
+
+async def test_a_certificate_from_a_clock_that_was_ahead_is_premature_unless_its_authority_is_too(certs, pki):
+    (pem,) = (await certs.sign(pki, SECOND, POLICY, {"apiserver": csr()}, NOW + YEAR)).values()
+    assert [certs.is_premature(pki, pem, now) for now in (NOW - YEAR, NOW, NOW + YEAR - 301, NOW + YEAR - 300)] == [False, True, True, False]
+    assert not certs.is_premature(pki, "damaged", NOW)
+    kubeconfig = certs.kubeconfig(pki, "demo", "10.0.0.11", 6443, "apiserver.cluster.local", POLICY, NOW + YEAR)
+    assert certs.kubeconfig_renewal(pki, kubeconfig, NOW) == 0.0

@@ -109,9 +109,9 @@ def test_the_published_kubeconfig_is_written_twice(former, both):
         return certs.kubeconfig(pki, "demo", "10.0.0.1", 6443, "apiserver", policy, NOW.timestamp())
 
     for stored, current in ((former, both), (both, without_former(both))):
-        assert certs.kubeconfig_renewal(stored, written(stored)) > NOW.timestamp()
-        assert certs.kubeconfig_renewal(current, written(stored)) == 0.0
-    assert certs.kubeconfig_renewal(without_former(both), written(without_former(both))) > NOW.timestamp()
+        assert certs.kubeconfig_renewal(stored, written(stored), NOW.timestamp()) > NOW.timestamp()
+        assert certs.kubeconfig_renewal(current, written(stored), NOW.timestamp()) == 0.0
+    assert certs.kubeconfig_renewal(without_former(both), written(without_former(both)), NOW.timestamp()) > NOW.timestamp()
 
 
 def test_certificates_of_the_former_authority_are_told_from_those_of_the_new_one(former, both):

@@ -330,7 +330,7 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.CERTIFICATE_EXPIRING: for_cluster(
         C.CERTIFICATES_VALID,
         DEGRADED,
-        "A certificate has expired or will expire soon, although SealCluster renews certificates after two thirds of their life.",
+        "A certificate is not valid yet, has expired or will expire soon, although SealCluster renews certificates after two thirds of their life.",
         "Remove what the message says the renewal waits for. If your own CA expires, supply the next one and rotate the CAs.",
     ),
     Reason.DRIFT_FOUND: for_host(

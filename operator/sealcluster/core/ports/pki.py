@@ -102,8 +102,11 @@ class Certs(Protocol):
     def is_of_other_authority(self, pki: PKI, pem: str) -> bool:
         """True if the CA that signs now has not signed this certificate."""
 
-    def kubeconfig_renewal(self, pki: PKI, text: str) -> float | None:
-        """Return when the client certificate in an admin kubeconfig is to be renewed; None: never, or the text has none."""
+    def is_premature(self, pki: PKI, pem: str, now: float) -> bool:
+        """True if the certificate begins after `now`, and a new one would not: all CAs have begun. False for other text."""
+
+    def kubeconfig_renewal(self, pki: PKI, text: str, now: float) -> float | None:
+        """Return when the client certificate in an admin kubeconfig is to be renewed. 0: it is not valid; None: never, or the text has none."""
 
     def expiry(self, pem: str) -> float:
         """Return the certificate's notAfter in seconds since the epoch."""

@@ -90,6 +90,7 @@ class Observation:
     login: object = None
     """What the last attempt was made with. A change ends the backoff."""
     missing_certificates: tuple[str, ...] = ()
+    premature_certificates: tuple[str, ...] = ()
     expiry: float | None = None
     kubelet_expiry: float | None = None
     kubelet_of_other_authority: bool = False

@@ -11,6 +11,7 @@ from sealcluster.core.ports import NodeIdentity
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.hosts.observations import Observation
 from sealcluster.engine.knowledge import Knowledge
+from sealcluster.rules.keys.certificates import KUBELET_CLIENT
 from sealcluster.rules.kubeadm.kubeadm_inputs import certificate_policy, node_identity
 
 log = logging.getLogger("sealcluster.engine")
@@ -30,6 +31,19 @@ def _check_kubelet(known: Knowledge, observation: Observation) -> None:
         log.debug("reading the certificate of a kubelet: %s", error)
 
 
+def _premature(known: Knowledge, observation: Observation) -> tuple[str, ...]:
+    """Return the names of the host's certificates that were signed by a clock that was ahead, and have not begun.
+
+    The later of the two clocks counts, so that one wrong clock, here or there, makes no certificate invalid.
+    """
+    facts, pki = observation.facts, known.pki
+    if facts is None or pki is None:
+        return ()
+    now = known.ports.clock.now() + max(0.0, facts.skew)
+    found = {**facts.certificates, KUBELET_CLIENT: facts.kubelet_certificate}
+    return tuple(name for name, pem in found.items() if pem and known.ports.certs.is_premature(pki, pem, now))
+
+
 def check_certificates(known: Knowledge) -> None:
     """Compare the observed certificates of all hosts with the policy again."""
     for name, observation in known.observations.items():
@@ -39,6 +53,7 @@ def check_certificates(known: Knowledge) -> None:
 def check_host_certificates(known: Knowledge, name: str, observation: Observation) -> None:
     """Note in the observation which certificates are missing, and when the others are due and expire."""
     _check_kubelet(known, observation)
+    observation.premature_certificates = _premature(known, observation)
     spec = known.host_spec(name)
     if spec is None or not spec.is_control_plane or observation.facts is None:
         observation.missing_certificates = ()
@@ -52,6 +67,7 @@ def check_host_certificates(known: Knowledge, name: str, observation: Observatio
         return
     certs = known.ports.certs
     found = observation.facts.certificates
+    begun = {name: pem for name, pem in found.items() if name not in observation.premature_certificates}
     # The earlier of the two clocks counts, so that one wrong clock, here or there, makes no certificate expire.
     now = known.ports.clock.now() + min(0.0, observation.facts.skew)
     try:
@@ -59,10 +75,10 @@ def check_host_certificates(known: Knowledge, name: str, observation: Observatio
         policy = certificate_policy(view)
         if view.adopted:  # its certificates are right as they are, unless the spec asks for another name
             required = _adopted_identity(view, identity, certs.names(found.get("apiserver", "")))
-            missing = certs.missing(known.pki, required, replace(policy, endpoint=view.server_name), found, now)
+            missing = certs.missing(known.pki, required, replace(policy, endpoint=view.server_name), begun, now)
             observation.missing_certificates = tuple(name for name in missing if name == "apiserver")
         else:
-            observation.missing_certificates = certs.missing(known.pki, identity, policy, found, now)
+            observation.missing_certificates = certs.missing(known.pki, identity, policy, begun, now)
         observation.renewals = certs.renewals(known.pki, identity, policy, found)
     except SealError:  # unreadable kubeadm documents or invalid names: the phases that use them report this
         observation.missing_certificates = ("all",)

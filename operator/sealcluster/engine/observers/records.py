@@ -62,7 +62,8 @@ class RecordObserver:
             await self._known.backup_store.observe_directory(self._known.ports.management.backup_folder)
             self._known.kubeconfig = await self._known.ports.management.load_kubeconfig()
             if self._known.pki and self._known.kubeconfig:
-                self._known.kubeconfig_renewal = self._known.ports.certs.kubeconfig_renewal(self._known.pki, self._known.kubeconfig)
+                ports = self._known.ports
+                self._known.kubeconfig_renewal = ports.certs.kubeconfig_renewal(self._known.pki, self._known.kubeconfig, ports.clock.now())
             else:
                 self._known.kubeconfig_renewal = None
             await self._load_texts()

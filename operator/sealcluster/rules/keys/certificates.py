@@ -34,6 +34,8 @@ RESTART_TIMEOUT = 400.0
 After several restarts in a short time, kubelet waits for up to 5 minutes before the next one.
 """
 
+KUBELET_CLIENT = "kubelet-client"
+"""The name of the kubelet's client certificate in `HostView.premature_certificates`."""
 PKI_DIRECTORY = "/etc/kubernetes/pki"
 
 
@@ -226,6 +228,16 @@ def kubelet_expired(view: ClusterView, host: HostView) -> bool:
     The kubelet cannot request a new one then.
     """
     return host.facts is not None and view.joined(host) and is_due(view, host.kubelet_expiry)
+
+
+def lacks_begun_certificate(host: HostView) -> bool:
+    """Return whether a certificate that this control-plane host needs is not valid yet. That is as urgent as one that has expired."""
+    return not set(host.premature_certificates).isdisjoint(host.missing_certificates)
+
+
+def kubelet_is_premature(view: ClusterView, host: HostView) -> bool:
+    """Return whether the client certificate of a joined host's kubelet is not valid yet. The kubelet cannot request another one with it."""
+    return KUBELET_CLIENT in host.premature_certificates and view.joined(host)
 
 
 def successor_digest(pki: PKI) -> str:
