@@ -286,9 +286,9 @@ class HostFacts:
     """Those that are enabled; empty: unknown."""
     namespaces_missing: tuple[str, ...] = ()
     disks: Mapping[str, Disk] = field(default_factory=dict)
-    """By path: ``/``, ``/var/lib``. For preflight also ``/var/lib/kubelet`` and ``/var/lib/containerd``, if they are on other file systems."""
+    """By path: ``/``, ``/var/lib``. With `FactsQuery.fitness` also the directories for data and ``/var/log``, if they are on other file systems."""
     inodes: tuple[int, int] = (0, 0)
-    """All inodes and the free ones of the kubelet's file system. Both are 0 if it has no limit, as btrfs. Only observed for preflight."""
+    """All inodes and the free ones of the kubelet's file system. Both are 0 if it has no limit, as btrfs."""
     addresses: frozenset[str] = frozenset()
     ipv6_beside: Mapping[str, str] = field(default_factory=dict)
     """By IPv4 address: a permanent IPv6 address of the same interface."""
@@ -351,7 +351,7 @@ class HostFacts:
     traces: NetworkTraces | None = None
     """What such an installation may have left in the kernel. Only observed for preflight, on a host without an owner."""
     additions: ServiceAdditions | None = None
-    """Only observed for preflight."""
+    """Only observed with `FactsQuery.fitness`."""
     owner: Owner | None = None
     fence: int = 0
     """The highest fencing number that the host has seen; 0: none."""

@@ -79,6 +79,7 @@ def facts_script(layout: Layout, query: FactsQuery, nonce: str, known: Platform 
         "WANT_ETCD": query.etcd,
         "WANT_POD": query.pod,
         "WANT_CERTS": query.certificates,
+        "WANT_FITNESS": query.fitness or query.preflight,
         "WANT_PREFLIGHT": query.preflight,
         "WANT_REBOOT": query.reboot,
         "WANT_NEXT_BOOT": query.next_boot,

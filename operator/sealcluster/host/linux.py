@@ -16,7 +16,7 @@ MAX_DIGITS = 18
 _PASSING = frozenset({"temporary", "deprecated", "tentative", "dadfailed"})
 LARGEST_NETWORK = 8
 """Prefix length of the largest network that a site uses. A route to a larger one stands for the default route."""
-_DATA_DIRECTORIES = tuple(f"/var/lib/{name}" for name in ("kubelet", "containerd", "etcd", "sealos", "sealcluster"))
+_DATA_DIRECTORIES = (*(f"/var/lib/{name}" for name in ("kubelet", "containerd", "etcd", "sealos", "sealcluster")), "/var/log")
 
 
 def number(word: str) -> int | None:

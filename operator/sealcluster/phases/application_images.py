@@ -43,6 +43,7 @@ from sealcluster.rules.add_ons.commands import (
     raw_commands,
 )
 from sealcluster.rules.add_ons.configs import NO_CONFIGS, configs_digest, configs_of
+from sealcluster.rules.add_ons.host_needs import check_joined_hosts
 from sealcluster.rules.add_ons.inputs import wanted_add_on
 from sealcluster.rules.add_ons.order import (
     KUBE_PROXY_START,
@@ -179,6 +180,7 @@ class ApplicationImages(Phase):
             return _Step(blocks_later=image.name not in view.state.guests)
         if not _lacks_referenced_configs(view):
             check_application(view, image)
+        earlier_change = check_joined_hosts(view, image) or earlier_change
         if is_add_on(view.spec, image):
             verdict = judge_add_on(view, image)
             action = self._plan_add_on(view, image, verdict, earlier_change)

@@ -27,6 +27,7 @@ from sealcluster.rules.keys.certificates import certificates_ready
 from sealcluster.rules.keys.encryption import key_file_to_copy
 from sealcluster.rules.names import CLOSED_PORTS, JOIN_CONTROL_PLANE, JOIN_JOBS, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.power.messages import how_to_end_maintenance
+from sealcluster.rules.preflight.again import wait_before_join
 from sealcluster.rules.preflight.network import closed_ports
 from sealcluster.rules.registry.pull_container_images import pulled_or_failed
 from sealcluster.rules.removal.host_removal import (
@@ -173,6 +174,8 @@ class JoinControlPlane(Phase):
             return self._clean_up_step(view, host)
         if running_job(host, JOIN_JOB):
             return JOIN, None
+        if unfit := wait_before_join(view, host):  # such as one without its journal, whose member is not stale
+            return JOIN, unfit
         if dead := hosts_with_dead_members(view):
             name = dead[0].name
             return JOIN, waits.for_step(f"the removal of the etcd member of {name}", "remove-hosts", name)

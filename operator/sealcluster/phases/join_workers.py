@@ -14,6 +14,7 @@ from sealcluster.rules.hosts.bootstrap import bootstrapped
 from sealcluster.rules.joins.join import must_reset, waiting_for_cluster
 from sealcluster.rules.names import CLOSED_PORTS, JOIN_JOBS, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.network.hosts_file import hosts_file_written
+from sealcluster.rules.preflight.again import wait_before_join
 from sealcluster.rules.preflight.network import closed_ports
 from sealcluster.rules.registry.pull_container_images import pulled_or_failed
 from sealcluster.rules.rollout.held_workers import settings_of_joining_worker
@@ -58,7 +59,7 @@ class JoinWorkers(Phase):
             return None
         if not view.initialized or view.leader is None:
             return REACHABLE_API_SERVER
-        if change := waiting_for_cluster(view, host) or reason_to_await_kubelet_settings(view):
+        if change := wait_before_join(view, host) or waiting_for_cluster(view, host) or reason_to_await_kubelet_settings(view):
             return change
         if not bootstrapped(view, host):
             return waits.ITS_BOOTSTRAP

@@ -71,6 +71,7 @@ from sealcluster.rules.kubeadm.kubernetes_versions import describe_versions_ahea
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
 from sealcluster.rules.network.control_plane_address import address_job, service_runs
 from sealcluster.rules.network.hosts_file import api_address, hosts_file_written
+from sealcluster.rules.preflight.again import wait_before_boot
 from sealcluster.rules.registry.pull_container_images import pulled, pulled_or_failed
 from sealcluster.rules.removal.local_volumes import keeps_its_pods
 from sealcluster.rules.rollout import flag_check
@@ -322,7 +323,7 @@ class Rollout(Phase):
             return self._user_script_action(host, script)
         if not is_to_reboot(view, host):
             return self._uncordon_action(view, host)
-        waiting_for = reason_not_to_reboot(host) or reason_not_to_update(view, host)
+        waiting_for = reason_not_to_reboot(host) or wait_before_boot(view, host) or reason_not_to_update(view, host)
         return Action(self.name, REBOOT, host.name, why=reason_for_reboot(host), waiting_for=waiting_for, job=REBOOT_JOB)
 
     def _user_script_action(self, host: HostView, script: Script) -> Action:

@@ -25,6 +25,7 @@ apiServer:
   - 10.0.0.13
   - 192.168.72.100
   extraArgs:
+    audit-log-compress: 'true'
     audit-log-format: json
     audit-log-maxage: '30'
     audit-log-maxbackup: '10'

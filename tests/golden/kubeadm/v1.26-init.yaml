@@ -22,6 +22,7 @@ apiServer:
   - 10.0.0.12
   - 10.0.0.13
   extraArgs:
+    audit-log-compress: 'true'
     audit-log-format: json
     audit-log-maxage: '7'
     audit-log-maxbackup: '10'

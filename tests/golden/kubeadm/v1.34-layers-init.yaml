@@ -29,6 +29,8 @@ apiServer:
   - 10.0.0.13
   - 192.168.72.100
   extraArgs:
+  - name: audit-log-compress
+    value: 'true'
   - name: audit-log-format
     value: json
   - name: audit-log-maxage

@@ -24,6 +24,8 @@ apiServer:
   - 10.0.0.12
   - 10.0.0.13
   extraArgs:
+  - name: audit-log-compress
+    value: 'true'
   - name: audit-log-format
     value: json
   - name: audit-log-maxage

@@ -56,3 +56,10 @@ async def test_modules_are_looked_up_in_the_index_if_modprobe_is_missing(m1):
     write(m1, f"/lib/modules/{platform.release()}/modules.dep", "kernel/net/bridge/br_netfilter.ko.xz: kernel/net/bridge/bridge.ko.xz\n")
     write(m1, f"/lib/modules/{platform.release()}/modules.builtin", "kernel/drivers/net/veth.ko\n")
     assert (await port.facts(PREFLIGHT)).modules_missing & {"br_netfilter", "veth", "xt_comment"} == {"xt_comment"}
+
+
+async def test_a_rule_against_a_loaded_module_is_found_on_a_joined_host_unless_the_module_is_built_in(m1):
+    write(m1, "/sys/module/overlay/initstate", "live\n")
+    write(m1, "/sys/module/veth/uevent", "")
+    write(m1, "/etc/modprobe.d/cis.conf", "install veth /bin/false\ninstall overlay /bin/false\n")
+    assert (await m1.port_.facts(FactsQuery(fitness=True))).modules_forbidden == {"overlay": ("/etc/modprobe.d/cis.conf:2",)}

@@ -30,7 +30,7 @@ NOT_RUN_HERE = {
     "edits the spec or an image": "address address-unique control-plane-address control-plane-odd declarations kubelet-settings "
     "custom-ca kubeadm-ignores load-balancer-image name shared-resolver variables",
     "needs IPVS or a compiled BPF program, and is a row of test_former_network.py": "leftover-bpf leftover-ipvs",
-    "needs a cluster, and is simulated": "installation-unique owner reach",
+    "needs a cluster, and is simulated": "installation-unique journal owner reach",
 }
 """The checks without a test in this file, by what their remedy does."""
 

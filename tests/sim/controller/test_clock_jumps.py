@@ -78,7 +78,10 @@ def test_certificates_that_were_renewed_in_the_future_are_replaced_once_the_cloc
 
         def beginnings():
             kubeconfig = sim.management.kubeconfig
-            texts = (*map(host.files.text, (expiry.API_SERVER_CERTIFICATE, KUBELET_CERTIFICATE)), kubeconfig[kubeconfig.index("-----BEGIN") :])
+            texts = (
+                *map(host.files.text, (expiry.API_SERVER_CERTIFICATE, KUBELET_CERTIFICATE)),
+                kubeconfig[kubeconfig.index("-----BEGIN") :],
+            )
             return [expiry.beginning(text) for text in texts]
 
         host.skew = operator.clock.offset = 11 * 365 * 86400.0  # it runs on the cluster's only host

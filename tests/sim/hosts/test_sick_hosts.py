@@ -6,8 +6,8 @@ import pytest
 
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.conditions import Reason
-from sealcluster.status.warnings import warnings
 from sealcluster.core.facts import Disk
+from sealcluster.status.warnings import warnings
 from sim.simulate import cluster, rows, simulate
 from simulator import specs
 from simulator.model.machine import ETCD_DATA, MANIFESTS

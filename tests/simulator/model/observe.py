@@ -71,7 +71,8 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
     now = model.now()
     rotate_kubelet_certificate(machine, model.machines.values(), now)
     hardware = machine.hardware
-    needs = USUAL | query.needs if query.preflight else Needs()
+    fitness = query.fitness or query.preflight
+    needs = USUAL | query.needs if fitness else Needs()
     since, bridge = machine.bridge
     unmanaged = (path for path in (*query.files, *machine.files.below(API_SERVER_FILES)) if path not in machine.managed)
     files = machine.managed_files() | {path: ManagedFile("", machine.files.sha256(path)) for path in unmanaged}
@@ -95,8 +96,8 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         tools_missing=hardware.tools_missing & needs.commands,
         read_only=hardware.read_only & needs.paths,
         asked=query.needs,
-        distribution=hardware.distribution if query.preflight else (),
-        kernel="6.1.0-28" if query.preflight else "",
+        distribution=hardware.distribution if fitness else (),
+        kernel="6.1.0-28" if fitness else "",
         default_routes=hardware.default_routes if query.preflight else None,
         disks=machine.disks(),
         addresses=model.network.addresses_of(machine)
@@ -108,8 +109,8 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         routes=hardware.routes if query.preflight else (),
         is_in_vip_network=True if query.vip else None,  # all machines are on one switch
         vip_owner=_vip_owner(model, machine, query),
-        swap_mib=hardware.swap_mib if query.preflight else 0,
-        noexec=hardware.noexec if query.preflight else (),
+        swap_mib=hardware.swap_mib if fitness else 0,
+        noexec=hardware.noexec if fitness else (),
         listening=model.control_planes.listening(machine, now),
         holders={port: "nginx (process 812)" for port in query.ports if port in hardware.busy_ports},
         answers=frozenset((a, p) for a, p in _probed(machine, query) if model.control_planes.connects(machine, a, p, now)),

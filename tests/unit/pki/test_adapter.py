@@ -114,7 +114,12 @@ async def test_the_admin_kubeconfig_is_self_contained(certs, pki, address, serve
 
 async def test_a_certificate_from_a_clock_that_was_ahead_is_premature_unless_its_authority_is_too(certs, pki):
     (pem,) = (await certs.sign(pki, SECOND, POLICY, {"apiserver": csr()}, NOW + YEAR)).values()
-    assert [certs.is_premature(pki, pem, now) for now in (NOW - YEAR, NOW, NOW + YEAR - 301, NOW + YEAR - 300)] == [False, True, True, False]
+    assert [certs.is_premature(pki, pem, now) for now in (NOW - YEAR, NOW, NOW + YEAR - 301, NOW + YEAR - 300)] == [
+        False,
+        True,
+        True,
+        False,
+    ]
     assert not certs.is_premature(pki, "damaged", NOW)
     kubeconfig = certs.kubeconfig(pki, "demo", "10.0.0.11", 6443, "apiserver.cluster.local", POLICY, NOW + YEAR)
     assert certs.kubeconfig_renewal(pki, kubeconfig, NOW) == 0.0

@@ -8,7 +8,7 @@ import yaml
 
 from sealcluster.api.hosts import Taint
 from sealcluster.render.kubeadm.components import choose_proxy_mode
-from sealcluster.render.kubeadm.defaults import DEFAULT_AUDIT_POLICY, go_duration, shutdown_flags, with_shutdown_flags
+from sealcluster.render.kubeadm.defaults import DEFAULT_AUDIT_POLICY, audit_log_mib, go_duration, shutdown_flags, with_later_defaults
 from sealcluster.render.kubeadm.documents import (
     certificate_names,
     init_documents,
@@ -328,16 +328,44 @@ def test_the_images_file_is_read_by_kind():
 )
 def test_a_stored_configuration_gets_the_shutdown_flags_that_it_lacks_and_its_version_has(version, own):
     stored = yaml.safe_dump({"apiVersion": f"kubeadm.k8s.io/{version}", "apiServer": {"extraArgs": own}, "clusterName": "a"})
-    changed = with_shutdown_flags(stored, 26)
+    changed = with_later_defaults(stored, 26)
     assert flags(yaml.safe_load(changed)["apiServer"]) == {"shutdown-delay-duration": "30s", "shutdown-send-retry-after": "true"}
     assert yaml.safe_load(changed)["clusterName"] == "a"
-    assert with_shutdown_flags(changed, 26) is changed
-    assert "shutdown-watch-termination-grace-period" in with_shutdown_flags(changed, 27)
+    assert with_later_defaults(changed, 26) is changed
+    assert "shutdown-watch-termination-grace-period" in with_later_defaults(changed, 27)
+
+
+@pytest.mark.parametrize(
+    ("own", "compression"),
+    [
+        ({"audit-log-path": "/var/log/kubernetes/audit.log"}, "true"),
+        ({"audit-log-path": "/var/log/kubernetes/audit.log", "audit-log-compress": "false"}, "false"),
+        ({"audit-log-path": "/srv/audit.log"}, None),
+    ],
+)
+def test_a_stored_configuration_gets_the_compression_of_our_audit_log_unless_people_have_chosen(own, compression):
+    stored = yaml.safe_dump({"apiVersion": "kubeadm.k8s.io/v1beta3", "apiServer": {"extraArgs": own}})
+    assert flags(yaml.safe_load(with_later_defaults(stored, 30))["apiServer"]).get("audit-log-compress") == compression
+
+
+@pytest.mark.parametrize(
+    ("chosen", "mib"),
+    [
+        ({}, 300),
+        ({"maxsize": "10"}, 30),
+        ({"maxbackup": "30"}, 500),
+        ({"compress": "false"}, 1100),
+        ({"path": ""}, 0),
+        ({"maxsize": "x"}, 0),
+    ],
+)
+def test_the_room_for_the_audit_log_follows_its_flags(chosen, mib):
+    assert audit_log_mib({f"audit-log-{name}": value for name, value in chosen.items()}) == mib
 
 
 @pytest.mark.parametrize("stored", ["", "[", "- a", "apiVersion: 1", "apiVersion: a/v1beta4\napiServer: {extraArgs: {a: b}}"])
 def test_a_stored_configuration_that_makes_no_sense_stays(stored):
-    assert with_shutdown_flags(stored, 34) == stored
+    assert with_later_defaults(stored, 34) == stored
 
 
 @pytest.mark.parametrize("minor", [30, 34])

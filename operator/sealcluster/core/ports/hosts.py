@@ -122,8 +122,10 @@ class FactsQuery:
     """Also find `HostFacts.ssh_address`."""
     reboot: bool = False
     """Also ask the operating system whether it needs a reboot. This can take a second."""
+    fitness: bool = False
+    """Also observe what preflight asks of a host again and again: tools, the kernel and its modules, disks, and additions to our services."""
     preflight: bool = False
-    """Also observe what only preflight needs: tools, kernel modules, routes and leftovers."""
+    """Also observe that, and what only a new host is asked: routes and leftovers."""
     next_boot: bool = False
     """Observe what a reboot or a rebuild depends on. For sick hosts."""
     needs: Needs = field(default_factory=Needs)

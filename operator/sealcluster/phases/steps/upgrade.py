@@ -10,7 +10,7 @@ from sealcluster.core.journal_steps import UPGRADE_JOB
 from sealcluster.core.ops import Job, KubeadmUpgrade
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
-from sealcluster.render.kubeadm.defaults import with_shutdown_flags
+from sealcluster.render.kubeadm.defaults import with_later_defaults
 from sealcluster.rules.kubeadm.kubeadm_inputs import patches
 from sealcluster.rules.kubeadm.kubernetes_versions import kubeadm_parts, upgrade_digest
 
@@ -32,7 +32,7 @@ async def upgrade(context: Context, view: ClusterView, host: HostView, image: Im
     if first and not is_running:
         # Only flags that the running version has too: until the upgrade, a host may still join with it.
         minor = version_numbers(view.running_version)[1]
-        await executor.workload.change_kubeadm_configuration(lambda stored: with_shutdown_flags(stored, minor))
+        await executor.workload.change_kubeadm_configuration(lambda stored: with_later_defaults(stored, minor))
     role = "control-plane" if host.was_control_plane else "worker"
     rootfs = paths.rootfs(view.name)
     op = KubeadmUpgrade(rootfs, version, host.name, role, first=first, parts=parts, patches=patches(view, host))

@@ -1,7 +1,7 @@
 """Default kubeadm settings, the lowest layer: sealos' defaults without the harmful ones.
 
 Kept: audit log, aggregator routing, subnets, and the kubelet's parallel image pulls and rates. Added: higher rates for
-the controller manager, and the API server's shutdown flags. Left out on purpose:
+the controller manager, the compression of old audit logs, and the API server's shutdown flags. Left out on purpose:
 
 - ``bind-address 0.0.0.0`` for controller manager and scheduler, and health and metrics ports of etcd, kube-proxy and kubelet on
   every interface: nothing in the cluster needs them there and three of them serve without authentication;
@@ -15,6 +15,8 @@ The image's or the user's documents can restore any of them.
 
 from __future__ import annotations
 
+import re
+from collections.abc import Mapping
 from datetime import timedelta
 from typing import Any
 
@@ -27,6 +29,16 @@ WATCHES_END_SINCE = 27
 """First minor whose API server can end its watches when it shuts down."""
 AUDIT_POLICY_PATH = "/etc/kubernetes/audit-policy.yml"
 AUDIT_LOG_DIRECTORY = "/var/log/kubernetes"
+_AUDIT_LOG = {
+    "audit-log-compress": "true",
+    "audit-log-format": "json",
+    "audit-log-maxage": "7",
+    "audit-log-maxbackup": "10",
+    "audit-log-maxsize": "100",
+    "audit-log-path": f"{AUDIT_LOG_DIRECTORY}/audit.log",
+}
+_COMPRESSION = 10
+"""The factor by which gzip shrinks an audit log at least. Its lines differ in little more than IDs and times."""
 DEFAULT_AUDIT_POLICY = """\
 # Who did what, without bodies (they may hold secrets); reads by the system's own components are left out.
 apiVersion: audit.k8s.io/v1
@@ -62,14 +74,30 @@ def shutdown_flags(minor: int) -> dict[str, str]:
     return flags | ({"shutdown-watch-termination-grace-period": "1s"} if minor >= WATCHES_END_SINCE else {})
 
 
-def with_shutdown_flags(stored: str, minor: int) -> str:
-    """Return the ClusterConfiguration that a cluster stores, with the `shutdown_flags` that it lacks. kubeadm reports one that cannot be read."""
+def audit_log_mib(chosen: Mapping[str, str]) -> int:
+    """Return the room below /var/log that the audit log needs with these flags of the user. The API server judges values that are no numbers."""
+    flags = {**_AUDIT_LOG, **chosen}
+    size, files = flags["audit-log-maxsize"], flags["audit-log-maxbackup"]
+    if not flags["audit-log-path"].startswith("/var/log/") or not re.fullmatch(r"[0-9]{1,9} [0-9]{1,9}", f"{size} {files}"):
+        return 0
+    if flags["audit-log-compress"] != "true":
+        return int(size) * (1 + int(files))
+    return 2 * int(size) + int(size) * int(files) // _COMPRESSION  # the last full file is compressed while the next one grows
+
+
+def with_later_defaults(stored: str, minor: int) -> str:
+    """Return the ClusterConfiguration that a cluster stores, with the `shutdown_flags` that it lacks and the compression of our audit log.
+
+    kubeadm reports one that cannot be read.
+    """
     try:
         (document,) = yaml_reader.load(stored)
         listed = not document["apiVersion"].endswith("v1beta3")
         flags = document.setdefault("apiServer", {}).setdefault("extraArgs", [] if listed else {})
-        present = {flag["name"] for flag in flags} if listed else set(flags)
-        missing = {name: value for name, value in shutdown_flags(minor).items() if name not in present}
+        present = {flag["name"]: flag.get("value") for flag in flags} if listed else dict(flags)
+        has_our_log = present.get("audit-log-path") == _AUDIT_LOG["audit-log-path"]
+        wanted = shutdown_flags(minor) | ({"audit-log-compress": "true"} if has_our_log else {})
+        missing = {name: value for name, value in wanted.items() if name not in present}
         document["apiServer"]["extraArgs"] = flags + [{"name": n, "value": v} for n, v in missing.items()] if listed else flags | missing
     except (*yaml_reader.UNREADABLE, AttributeError, KeyError, TypeError, ValueError):
         return stored
@@ -107,14 +135,7 @@ def api_server_sans(cluster: ClusterInputs) -> list[str]:
 
 
 def _add_audit(api_server: dict[str, Any], *, has_policy_file: bool) -> None:
-    flags = {
-        "audit-log-format": "json",
-        "audit-log-maxage": "7",
-        "audit-log-maxbackup": "10",
-        "audit-log-maxsize": "100",
-        "audit-log-path": f"{AUDIT_LOG_DIRECTORY}/audit.log",
-        "audit-policy-file": AUDIT_POLICY_PATH,
-    }
+    flags = {**_AUDIT_LOG, "audit-policy-file": AUDIT_POLICY_PATH}
     api_server["extraArgs"] += [{"name": name, "value": value} for name, value in flags.items()]
     policy = {"name": "audit-policy", "hostPath": AUDIT_POLICY_PATH, "mountPath": AUDIT_POLICY_PATH, "readOnly": True, "pathType": "File"}
     log = {"name": "audit-log", "hostPath": AUDIT_LOG_DIRECTORY, "mountPath": AUDIT_LOG_DIRECTORY, "pathType": "DirectoryOrCreate"}

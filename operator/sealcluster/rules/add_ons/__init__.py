@@ -5,6 +5,7 @@ commands is an *add-on*: SealCluster applies its manifests and charts, and lists
 destroy data, so each change begins with a *survey* of what exists. It is computed before the first write, and a loss needs a person's consent.
 
 - What does an application wait for before it is installed? `order.py`
+- Can the hosts that have joined run it? `host_needs.py`
 - Which values, files and charts does an add-on consist of? `inputs.py`
 - Is an add-on up to date and healthy, or must it be applied again? `state.py`
 - Which of its objects exist, and whose are they? `survey.py`

@@ -18,6 +18,7 @@ from sealcluster.rules.add_ons.network_updates import is_network, is_out_of_orde
 from sealcluster.rules.add_ons.state import current_facts, judge_add_on
 from sealcluster.rules.hosts.ownership import ours
 from sealcluster.rules.names import REACHABLE_API_SERVER
+from sealcluster.rules.preflight.again import wait_before_join
 from sealcluster.rules.preflight.checks import CLUSTER, preflight
 from sealcluster.rules.preflight.packages import being_prepared
 from sealcluster.rules.preflight.reach import cut_off
@@ -144,7 +145,8 @@ def _joining_hosts(view: ClusterView) -> list[HostView]:
     Failing hosts are left out, and so are new ones that preflight excludes until somebody repairs them.
     """
     waiting = [host for host in view.desired_hosts if not view.joined(host) and not view.failing(host)]
-    passed = {host.name for host in waiting if ours(view, host) and not host.preparing} - cut_off(view)
+    prepared = (host for host in waiting if ours(view, host) and not host.preparing)
+    passed = {host.name for host in prepared if not wait_before_join(view, host)} - cut_off(view)
     if len(passed) == len(waiting):
         return waiting
     checks = preflight(view)

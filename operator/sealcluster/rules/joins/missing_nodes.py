@@ -15,6 +15,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.commands import repair_command
+from sealcluster.rules.preflight.again import wait_before_join
 from sealcluster.rules.preflight.port_numbers import join_ports
 
 NODE_MISSING = 3
@@ -112,6 +113,8 @@ def missing_for_rejoin(view: ClusterView, host: HostView) -> Wait | None:
         return waits.for_person(f"a writable disk with free space on {host.name}", host.name)
     if shortage := _mib_missing_for_etcd(host, facts):
         return waits.for_person(f"{shortage} MiB more in /var/lib on {host.name}, for a copy of etcd's data", host.name)
+    if unfit := wait_before_join(view, host):
+        return unfit
     if facts.units.get("containerd") != "active" or "containerd" in (*facts.silent_units, *facts.pending_tests):
         return waits.for_health(f"containerd on {host.name}", host.name)
     ports = join_ports(view.spec, control_plane=host.is_control_plane)

@@ -18,6 +18,7 @@ hosts if it concerns the cluster, while the others go on. A warning stops nothin
 - Does every host have the resolv.conf that `kubeadm init` chooses? `shared_resolver.py`
 - Is a host that is an LXC container set up for Kubernetes? `containers.py`
 - Which checks wait until the user's host scripts have run? `deferred.py`
+- Which checks are asked again before an update, a reboot or a join? `again.py`
 - Which of kubeadm's own checks are ignored? `ignored.py`
 - What does a line of the report consist of? `report_line.py`
 

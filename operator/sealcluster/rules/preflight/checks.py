@@ -26,7 +26,7 @@ from sealcluster.rules.preflight.built_in import check_variables
 from sealcluster.rules.preflight.commands import how_to_install, needed_commands
 from sealcluster.rules.preflight.containers import check_container
 from sealcluster.rules.preflight.deferred import check_other_runtime, with_clock_deferrals, with_deferrals
-from sealcluster.rules.preflight.disk import check_disks, check_inodes, kubelet_settings_of_image
+from sealcluster.rules.preflight.disk import check_disks, check_inodes, check_room_for_etcd, kubelet_settings_of_image
 from sealcluster.rules.preflight.former_network import check_former_network
 from sealcluster.rules.preflight.ignored import is_ignored
 from sealcluster.rules.preflight.needs import LATER_NEEDS
@@ -443,6 +443,7 @@ _HOST_CHECKS: tuple[Callable[[ClusterView, HostView, HostFacts], Iterator[Check]
     *SYSTEM_CHECKS,
     check_cgroups,
     _check_resources,
+    check_room_for_etcd,
     _check_leftovers,
     check_former_network,
     check_additions,

@@ -16,6 +16,7 @@ from sealcluster.rules.preflight.report_line import WARNING, Check
 _SUPPLIED_BY_SCRIPTS = frozenset(
     {
         *("disk", "disk-kubelet", "disk-containerd", "disk-etcd", "disk-sealos", "disk-sealcluster", "inodes", "noexec", "noexec-data"),
+        *("disk-log", "disk-etcd-database"),
         *("swap", "container-kmsg", "container-kubelet", "leftover-flags", "leftover-drop-ins"),
         *("kernel", "kernel-modules", "kernel-modules-forbidden", "namespaces", "cgroup", "cgroup-controllers"),
         *("ipvs-kube-proxy", "ipvs-lvscare", "pod-resolver", "shared-resolver", "service-route", "route-ipv6"),

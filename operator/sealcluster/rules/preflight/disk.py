@@ -12,6 +12,7 @@ from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.components import KUBELET_DEFAULTS
+from sealcluster.render.kubeadm.defaults import audit_log_mib
 from sealcluster.rules.kubeadm.kubeadm_inputs import KUBEADM_FILE, parse_once
 from sealcluster.rules.kubeadm.kubelet_settings import effective_setting
 from sealcluster.rules.preflight.report_line import Check
@@ -22,8 +23,18 @@ REGISTRY_MIB = 300
 """What a host with the cluster's registry needs on top of that."""
 DATA = "/var/lib"
 ETCD_DATA = "/var/lib/etcd"
-OWN_DISKS_MIB = {"/var/lib/kubelet": 0, "/var/lib/containerd": 200, ETCD_DATA: 128, "/var/lib/sealos": 200, "/var/lib/sealcluster": 100}
+LOGS = "/var/log"
+OWN_DISKS_MIB = {
+    "/var/lib/kubelet": 0,
+    "/var/lib/containerd": 200,
+    ETCD_DATA: 128,
+    "/var/lib/sealos": 200,
+    "/var/lib/sealcluster": 100,
+    LOGS: 50,
+}
 """The least that an installation writes to each directory that may have a file system of its own. etcd begins with two logs of 64 MB."""
+ETCD_ROOM = "disk-etcd-database"
+"""The ID of the check of the room for a new member's database."""
 
 _SIGNALS = {"nodefs.available": "/var/lib/kubelet", "imagefs.available": "/var/lib/containerd"}
 """The directory whose file system each eviction signal measures."""
@@ -33,7 +44,29 @@ _THRESHOLD = re.compile(rf"([0-9]{{1,15}}(?:\.[0-9]{{1,9}})?)(%|{'|'.join(QUANTI
 def check_disks(view: ClusterView, host: HostView, facts: HostFacts, registry_mib: int = REGISTRY_MIB) -> Iterator[Check]:
     """Check that /var/lib, and the directories for data that have file systems of their own, have room for an installation."""
     is_registry_host = any(other.name == host.name for other in view.registry_hosts)
-    return check_room(view, host, facts, {**OWN_DISKS_MIB, DATA: MIN_FREE_MIB + (registry_mib if is_registry_host else 0)})
+    room = {**OWN_DISKS_MIB, DATA: MIN_FREE_MIB + (registry_mib if is_registry_host else 0)}
+    if host.is_control_plane and host.is_blank:
+        room[LOGS] += audit_log_mib(view.spec.kubeadm.api_server_flags)
+    return check_room(view, host, facts, room)
+
+
+def check_room_for_etcd(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that a host that is to join the control plane has room for the database. A line is only added for a finding."""
+    if not host.is_control_plane or host.is_past_preparation or view.joined(host):
+        return
+    members = (each.facts.etcd for each in view.joined_control_plane if each.facts is not None)
+    size = max((etcd.database.size >> 20 for etcd in members if etcd is not None), default=0)
+    if size <= OWN_DISKS_MIB[ETCD_DATA]:  # the room for the installation covers it
+        return
+    path = ETCD_DATA if ETCD_DATA in facts.disks else DATA
+    room = size + OWN_DISKS_MIB[ETCD_DATA] + (MIN_FREE_MIB if path == DATA and host.is_blank else 0)
+    for check in check_room(view, host, facts, {path: room}):
+        if check.id == _check_id(path) and not check.ok:
+            yield check._replace(id=ETCD_ROOM, message=f"etcd's database does not fit: {check.message}")
+
+
+def _check_id(path: str) -> str:
+    return "disk" if path == DATA else f"disk-{path.rpartition('/')[2]}"
 
 
 def check_room(view: ClusterView, host: HostView, facts: HostFacts, room: Mapping[str, int]) -> Iterator[Check]:
@@ -45,7 +78,6 @@ def check_room(view: ClusterView, host: HostView, facts: HostFacts, room: Mappin
             continue
         signals = _signals_that_measure(path, facts)
         reserved = max((threshold_mib(str(thresholds.get(signal)), disk.total) for signal in signals), default=0)
-        check_id = "disk" if path == DATA else f"disk-{path.rpartition('/')[2]}"
         needed = reserved + room.get(path, 0)
         message = f"{disk.free} MiB free below {path}, {needed} needed"
         remedy = f"free or add disk space below {path}"
@@ -54,7 +86,7 @@ def check_room(view: ClusterView, host: HostView, facts: HostFacts, room: Mappin
             remedy = worded("{}, or lower evictionHard in {}", remedy, KUBEADM_KUBELET)
         yield Check(
             host.name,
-            check_id,
+            _check_id(path),
             ok=disk.free >= needed,
             reason=Reason.DISK_FULL,
             value=f"{disk.free} MiB",

@@ -7,10 +7,13 @@ from collections.abc import Iterator, Sequence
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import KUBEADM_KUBELET, worded
+from sealcluster.core.etcd.quorum import may_vote
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images.needs import POD_DATA
 from sealcluster.core.images.resolved import ImageInfo
+from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
+from sealcluster.core.paths import ETCD_MANIFEST
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
 from sealcluster.rules.hosts.ownership import ours
@@ -32,11 +35,11 @@ CONTAINERD_DATA = "/var/lib/containerd/"
 
 
 def _check_kubeadm_tools(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Check that a new host has the commands that kubeadm asks for, unless an image brings them.
+    """Check that a host that is to join has the commands that kubeadm asks for, unless an image brings them.
 
     It is only a warning while the version is unknown, as in `sealcluster preflight` before `apply`.
     """
-    if not facts.tools_missing or (ours(view, host) and not host.preparing):
+    if not facts.tools_missing or (view.joined(host) and not host.node_missing):
         return
     images = view.desired_images(host)
     if not images:
@@ -73,7 +76,7 @@ def _check_swap(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator
     """Check that the kubelet accepts the host's swap. It is only a warning if the image may turn swap off, as most do."""
     if not facts.swap_mib or not _fails_with_swap(view, host):
         return
-    stays_on = host.is_blank and keeps_swap(view, host, facts)
+    stays_on = keeps_swap(view, host, facts)
     consequence = "kubelet does not start unless the image turns swap off or allows it"
     if stays_on:
         consequence = "the image leaves it on (disableSwap), so kubelet would not start"
@@ -238,7 +241,27 @@ def _check_dual_stack(view: ClusterView, host: HostView, facts: HostFacts) -> It
         )
 
 
+def _check_journal(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that a host which serves the cluster has the journal that shows its join. Without that, it looks as if it were to join."""
+    shows_kubeadm = JOIN_JOB in facts.journal or INIT_JOB in facts.journal
+    if shows_kubeadm or host.entry is None or host.foreign or not host.claimed:
+        return
+    runs_member = may_vote(host) and ETCD_MANIFEST in facts.manifests
+    if runs_member or (facts.node_address and view.has_ready_node(host)):
+        way = f"remove {host.name} from spec.hosts and add it again"
+        if host.is_control_plane and len(view.control_plane) == 1:
+            way = "reinstall the host: the status then tells how to rebuild the control plane from a backup"
+        yield Check(
+            host.name,
+            "journal",
+            ok=False,
+            message="it serves the cluster, but its journal does not show its join, so it cannot be updated or repaired",
+            remedy=f"restore /var/lib/sealcluster/journal from a copy, or {way}",
+        )
+
+
 LATER_NEEDS = (
+    _check_journal,
     _check_dual_stack,
     _check_kubeadm_tools,
     _check_ignored_checks,

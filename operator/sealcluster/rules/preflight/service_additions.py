@@ -43,9 +43,9 @@ def is_true(flag: str) -> bool:
 
 
 def check_additions(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
-    """Check that a new host's own flags and drop-ins let the kubelet and containerd work. Other images may replace or ignore them."""
+    """Check that a host's own flags and drop-ins let the kubelet and containerd work. Other images may replace or ignore them."""
     additions = facts.additions
-    if additions is None or not host.is_blank:
+    if additions is None:
         return
     level = ERROR if uses_built_in(view) else WARNING
     if flags := _unfit_flags(view, additions):
@@ -74,7 +74,7 @@ def check_additions(view: ClusterView, host: HostView, facts: HostFacts) -> Iter
 
 def _unfit_flags(view: ClusterView, additions: ServiceAdditions) -> list[str]:
     """Return the flags with which the kubelet does not start, or does not use our containerd."""
-    minor = kubernetes_minor(view.version) if view.version else NEWEST_MINOR
+    minor = kubernetes_minor(view.destination or view.version) if view.version else NEWEST_MINOR
     names = [name for name in additions.flags if name in REMOVED_FLAGS and REMOVED_FLAGS[name] <= minor]
     if not additions.flags.get(ENDPOINT_FLAG, OUR_SOCKET).endswith(OUR_SOCKET):
         names.append(ENDPOINT_FLAG)

@@ -132,7 +132,7 @@ def _check_forbidden_modules(view: ClusterView, host: HostView, facts: HostFacts
 
 def _check_cgroup_controllers(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
     """Check that the host has the cgroup controllers that the kubelet and the images need."""
-    if not facts.cgroup_controllers:  # they are observed until the host is in the inventory
+    if not facts.cgroup_controllers:  # they are unknown
         return
     needed = KUBELET_CONTROLLERS[facts.cgroup] | declared(view.desired_images(host), CONTROLLERS)
     missing = sorted(needed - facts.cgroup_controllers)

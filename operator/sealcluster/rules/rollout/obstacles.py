@@ -13,17 +13,20 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import ETCD_PATCH_JOB
 from sealcluster.core.paths import MANIFESTS
 from sealcluster.core.plan import Problem
+from sealcluster.core.repair.symptoms import Part
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.add_ons.checks import obstacles_to_upgrade
 from sealcluster.rules.adoption.conversion import needs_preparation
 from sealcluster.rules.disruption.disruption import third_member
 from sealcluster.rules.etcd.quota import quota_too_low, raise_unfinished
 from sealcluster.rules.etcd.versions import missing_patches
-from sealcluster.rules.hosts.host_scripts import unusable_scripts
+from sealcluster.rules.hosts.host_scripts import due_scripts, unusable_scripts
+from sealcluster.rules.hosts.operating_system import reason_for_os_work
 from sealcluster.rules.kubeadm.kubeadm_inputs import patches
 from sealcluster.rules.kubeadm.kubelet_settings import settings_error
 from sealcluster.rules.kubeadm.kubernetes_versions import needs_kubeadm, reason_not_to_roll_back, upgrade_interrupted
 from sealcluster.rules.names import running_job
+from sealcluster.rules.preflight.again import unfit_for_boot, unfit_for_update
 from sealcluster.rules.preflight.checks import check_cgroups
 from sealcluster.rules.records.running_spec import needs_running_spec
 from sealcluster.rules.repair.drift_repair import COPIES, edited_manifests
@@ -31,7 +34,7 @@ from sealcluster.rules.rollout import flag_check
 from sealcluster.rules.rollout.containerd import containerd_obstacles
 from sealcluster.rules.rollout.disks import full_disks
 from sealcluster.rules.rollout.held_workers import skew_problems
-from sealcluster.rules.rollout.progress import needs_settings
+from sealcluster.rules.rollout.progress import needs_drain, needs_settings
 from sealcluster.rules.rollout.refusals import settings_half_applied
 
 
@@ -42,6 +45,7 @@ def obstacles_to_updates(view: ClusterView, waiting: Sequence[HostView], phase: 
             yield from _edits_that_would_be_lost(view, host, phase)
         if host.name in view.updates.outdated:
             yield from _unmet_requirements(view, host, phase)
+        yield from _failed_preflight(view, host, phase)
         yield from unusable_scripts(view, host, phase)
         yield from containerd_obstacles(view, host, phase)
         if error := settings_error(view, host):
@@ -76,6 +80,22 @@ def _unmet_requirements(view: ClusterView, host: HostView, phase: str) -> Iterat
         if check.blocks:
             text = f"{host.name} cannot be updated: {check.message}"
             yield Problem(check.reason, text, host.name, phase, check.remedy)
+
+
+def _failed_preflight(view: ClusterView, host: HostView, phase: str) -> Iterator[Problem]:
+    """Yield a problem for each change of the host after which its services or its pods would not start again.
+
+    A script that is due may be the cure, so the checks follow it. So may a reboot, for the checks of the kernel.
+    """
+    if due_scripts(view, host):
+        return
+    reboots = reason_for_os_work(view, host) is not None
+    refusal = f"{host.name} is not updated or rebooted"
+    for check in unfit_for_boot(view, host) if reboots else unfit_for_update(view, host):
+        yield Problem(check.reason, f"{refusal}: {check.message}", host.name, phase, check.remedy)
+    if needs_drain(view, host):  # other settings of the kubelet may name another directory
+        lacking = (symptom for symptom in host.symptoms if symptom.part is Part.DIRECTORY)
+        yield from (Problem(Reason.DISK_FULL, f"{refusal}: {each.text}", host.name, phase, each.remedy) for each in lacking)
 
 
 def _impossible_rollback(view: ClusterView, phase: str) -> Iterator[Problem]:

@@ -83,7 +83,7 @@ def test_no_update_lowers_the_quota_until_etcd_is_full(situation, is_refused):
         "only on one member": (etcd("m2", database=EtcdDatabase(1, quota=5000)), 5000),
         "people have turned it off": (database(1, 0), -1),
         "the spec turns it off": ([database(1, 0), quota("-1")], 0),
-        "no member answers": ([unreachable(name) for name in CONTROL_PLANE], 0),
+        "no member answers": (unreachable(CONTROL_PLANE), 0),
     },
 )
 def test_a_new_member_gets_no_lower_quota_than_the_others_have(situation, given):

@@ -107,7 +107,7 @@ def test_the_variables_are_those_of_the_check_script():
         "it names containerd": ([BUILT_IN, own_flags({"container-runtime-endpoint": "unix:///run/containerd/containerd.sock"})], []),
         "a drop-in starts a program that is gone": ([BUILT_IN, DROP_IN], ["w1 leftover-drop-ins"]),
         "another image may bring that program": ([DROP_IN], ["w1 leftover-drop-ins?"]),
-        "the installation has begun": ([BUILT_IN, {"w1": HAS_CLAIM}, DROP_IN, own_flags({"network-plugin": ""})], []),
+        "also once the installation has begun": ([BUILT_IN, {"w1": HAS_CLAIM}, own_flags({"network-plugin": ""})], ["w1 leftover-flags"]),
         "another image may turn it off": ([SWAP, CONTAINER], ["w1 swap?"]),
     },
 )

@@ -159,7 +159,6 @@ IPV6 = {"addresses": frozenset({"10.0.1.1", "fd00::1"}), "ipv6_beside": {"10.0.1
         "ports": ({"listening": {10250}}, {}, "ports"),
         "routes": ({"routes": ("10.72.1.0/24",)}, {}, "podsubnet-routes"),
         "data directories": ({"occupied": ("/var/lib/etcd/member",)}, {}, "data-etcd"),
-        "commands of kubeadm": (lacking("losetup"), {}, "kubeadm-tools"),
         "the resolver of pods": ({"pod_nameservers": ("0.0.0.0",)}, {}, "pod-resolver?"),
         "the route for IPv6": (IPV6, DUAL_STACK, "route-ipv6"),
         "what an image declares": ({}, {"images": (kubernetes(labels={COMMANDS: "iscsiadm"}),)}, "not-asked"),
@@ -168,6 +167,11 @@ IPV6 = {"addresses": frozenset({"10.0.1.1", "fd00::1"}), "ipv6_beside": {"10.0.1
 def test_what_is_checked_before_the_claim_and_after_host_scripts_but_not_later(host, situation, check):
     found = [findings({"w1": stage | host}, situation) for stage in (BLANK, PREPARING, CLAIMED)]
     assert found == [[f"w1 {check}"], [f"w1 {check}"], []]
+
+
+def test_the_commands_of_kubeadm_are_checked_until_the_host_has_joined():
+    found = [findings({"w1": stage | lacking("losetup")}) for stage in (BLANK, PREPARING, CLAIMED, {})]
+    assert found == [["w1 kubeadm-tools"]] * 3 + [[]]
 
 
 @table(

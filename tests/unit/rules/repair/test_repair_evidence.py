@@ -108,7 +108,10 @@ FAULTY_SETTINGS = ContentFacts(containerd=ContainerdFacts(unread=True, complaint
         "a binary is newer than its start": (boot(unread_files={KUBELET: "/usr/bin/kubelet"}), [Says("/usr/bin/kubelet has changed")]),
         "containerd's settings are unreadable": (boot(runtime_root=""), ["containerd cannot read its configuration"]),
         "containerd's new settings are faulty": (facts("w1", content=FAULTY_SETTINGS), ["CRI is off"]),
-        "the log disk is full": (facts("w1", directory_failure="/var/log/pods: full"), ["its pods could get no directories in /var/log/pods: full"]),
+        "the log disk is full": (
+            facts("w1", directory_failure="/var/log/pods: full"),
+            ["its pods could get no directories in /var/log/pods: full"],
+        ),
         "the resolver is missing": (facts("w1", missing_resolver="/etc/resolv.conf"), ["/etc/resolv.conf is missing"]),
         "the clock is wrong": (facts("w1", skew=301), [Says("its clock is wrong")]),
         "it reaches no registry": (reaches(API_OF_M1), ["no registry could give it its images again"]),

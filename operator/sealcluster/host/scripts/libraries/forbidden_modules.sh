@@ -6,6 +6,14 @@ modprobe_rules() {
 		usr/local/lib/modprobe.d/*.conf lib/modprobe.d/*.conf) | cut -d : -f 1,2 | sed 's#^#/#' | grep .
 }
 
+# Other install rules load the module themselves, as firewalld's for nf_conntrack does.
+refusing_command='[/a-z]*(true|false)'
+
+# refusing_rules <pattern of modules>: as modprobe_rules, for the install rules that keep one of them from loading.
+refusing_rules() {
+	modprobe_rules "install[[:space:]]+${1}[[:space:]]+$refusing_command"
+}
+
 # is_configured_out <module> <release>: succeeds if the kernel shows its configuration, and that lacks the module.
 # It knows those that kube-network-policies needs, which kernels for containers and small VMs often go without.
 is_configured_out() {
@@ -27,10 +35,8 @@ module_obstacles() {
 	# A rule against a module that this one needs has the same effect. In the names, - and _ are the same.
 	with_dependencies=$(modprobe -C /dev/null --show-depends "$1" | sed -n 's#^insmod .*/\([^/]*\)\.ko.*#|\1#p' | tr -d '\n')
 	with_dependencies=$(printf '(%s)' "$1$with_dependencies" | sed 's/[-_]/[-_]/g')
-	# Other install rules load the module themselves, as firewalld's for nf_conntrack does.
-	refusal='[/a-z]*(true|false)'
-	if printf '%s\n' "$load_steps" | grep -q -E "^install[[:space:]]+$refusal"; then
-		modprobe_rules "install[[:space:]]+${with_dependencies}[[:space:]]+$refusal" || echo modprobe.d
+	if printf '%s\n' "$load_steps" | grep -q -E "^install[[:space:]]+$refusing_command"; then
+		refusing_rules "$with_dependencies" || echo modprobe.d
 	fi
 	# `blacklist` only stops the loading on demand, and nothing loads these by name.
 	case $1 in

@@ -6,7 +6,7 @@
 # Uses: image_content containerd_config
 # Inputs: IMAGE_ROOT IMAGE_SOURCES IMAGE_TEXTS IMAGE_SETTINGS IMAGE_NAMES IMAGE_MODULES
 # Uses: next_boot forbidden_modules
-# Inputs: WANT_NEXT_BOOT
+# Inputs: WANT_NEXT_BOOT WANT_FITNESS
 # Uses: platform digests
 # Inputs: KNOWN_PLATFORM
 # Uses: network_traces container_limits service_additions address
@@ -320,7 +320,7 @@ if [ -n "$WANT_ETCD" ]; then
 	esac
 fi
 
-if [ -n "$WANT_PREFLIGHT" ]; then
+if [ -n "$WANT_FITNESS" ]; then
 	section tools
 	for tool in $TOOLS; do
 		command -v "$tool" >/dev/null 2>&1 || printf '%s\n' "$tool"
@@ -332,8 +332,9 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 	printf '%s\n' "$release"
 	index=$R/lib/modules/$release/modules
 	section modules
-	unloaded=''
+	unloaded='' loaded=''
 	for module in $MODULES; do
+		[ ! -e "$R/sys/module/$module/initstate" ] || loaded=${loaded:+$loaded|}$module # one that is built in has no state
 		[ -d "$R/sys/module/$module" ] && continue
 		case $module in
 		overlay) grep -qw overlay "$R/proc/filesystems" && continue ;;
@@ -352,6 +353,11 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 		section module-obstacles "$module"
 		module_obstacles "$module" 2>/dev/null
 	done
+	# A rule that is newer than the module's loading takes effect at the next boot.
+	[ -z "$loaded" ] || ! refusing_rules "($loaded)" >/dev/null || for module in $(printf '%s' "$loaded" | tr '|' ' '); do
+		section module-obstacles "$module"
+		refusing_rules "$module"
+	done
 	if [ -e "$R/sys/fs/cgroup/cgroup.controllers" ]; then
 		show controllers "$R/sys/fs/cgroup/cgroup.controllers"
 	else
@@ -369,24 +375,14 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 		[ -w "${nearest:-/}" ] || printf '%s\n' "$directory"
 	done
 	section data-disks
-	for directory in /var/lib/kubelet /var/lib/containerd /var/lib/etcd /var/lib/sealos /var/lib/sealcluster; do
-		[ -d "$R$directory" ] && [ "$(stat -L -c %d "$R$directory")" != "$(stat -L -c %d "$R/var/lib")" ] || continue
-		printf '%s %s\n' "$directory" "$(df -P -k "$R$directory/" | tail -n 1)"
+	shared=''
+	for found in $(exec stat -L -c %d:/%n var/lib var/lib/kubelet var/lib/containerd var/lib/etcd var/lib/sealos var/lib/sealcluster var/log 2>/dev/null); do
+		[ "${found%%:*}" = "${shared:=${found%%:*}}" ] || printf '%s %s\n' "${found#*:}" "$(df -P -k "$R${found#*:}/" | tail -n 1)"
 	done
 	section inodes
 	stat -f -c '%c %d' "$R/var/lib/kubelet/" 2>/dev/null || stat -f -c '%c %d' "$R/var/lib/"
-	section routes
-	cat "$R/proc/net/route" 2>/dev/null
-	section route-tables
-	ip -4 route show table all 2>/dev/null | grep ' table ' | head -n 5000
-	section routes-ipv6
-	ip -6 route show table all 2>/dev/null | head -n 5000
 	section swap
 	sed -n 's/^SwapTotal: *\([0-9]*\).*/\1/p' "$R/proc/meminfo"
-	section pod-resolv
-	cat "$R/run/systemd/resolve/resolv.conf" 2>/dev/null || cat "$R/etc/resolv.conf" 2>/dev/null
-	section name-sources
-	sed -n 's/#.*//; s/^ *hosts: *//p' "$R/etc/nsswitch.conf" 2>/dev/null
 	section noexec
 	set -- "$R/var/lib/sealos" "$S" "$R/opt/cni/bin" "$R/usr/bin" "$R/var/lib/kubelet" "$R/var/lib/containerd"
 	real_paths=$(exec readlink -m "$@") prefix=$R awk 'BEGIN {
@@ -397,6 +393,20 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 		}
 		for (i = 1; i <= count; i++) if (options[i] ~ /(^|,)noexec(,|$)/) print substr(ARGV[i], length(ENVIRON["prefix"]) + 1)
 	}' "$@"
+	describe_additions 2>/dev/null
+fi
+
+if [ -n "$WANT_PREFLIGHT" ]; then
+	section routes
+	cat "$R/proc/net/route" 2>/dev/null
+	section route-tables
+	ip -4 route show table all 2>/dev/null | grep ' table ' | head -n 5000
+	section routes-ipv6
+	ip -6 route show table all 2>/dev/null | head -n 5000
+	section pod-resolv
+	cat "$R/run/systemd/resolve/resolv.conf" 2>/dev/null || cat "$R/etc/resolv.conf" 2>/dev/null
+	section name-sources
+	sed -n 's/#.*//; s/^ *hosts: *//p' "$R/etc/nsswitch.conf" 2>/dev/null
 	section occupied
 	for directory in /var/lib/etcd /var/lib/containerd /var/lib/kubelet; do
 		# Of kubelet's directory only a whole disk matters: single files in it are saved when it is emptied.
@@ -411,7 +421,6 @@ if [ -n "$WANT_PREFLIGHT" ]; then
 		[ -e "$f" ] && printf '%s\n' "${f#"$R"}"
 	done
 	describe_container 2>/dev/null
-	describe_additions 2>/dev/null
 	[ -e "$S/owner" ] || describe_traces 2>/dev/null
 fi
 
