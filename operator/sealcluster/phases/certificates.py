@@ -137,7 +137,7 @@ class Certificates(Phase):
             waiting_for = waits.AUTHORITIES
         elif not _has_rootfs(view, host):
             waiting_for = waits.ITS_ROOTFS
-        elif view.initialized and clock_error(view) < -MAX_BEHIND_SIGNER:  # they would begin in the hosts' future
+        elif clock_error(view) < -MAX_BEHIND_SIGNER:  # they would begin in the hosts' future
             waiting_for = wrong_clock(view)
         why = _describe_missing(host.missing_certificates)
         return Action(self.name, ISSUE, host.name, why=why, waiting_for=waiting_for, parallel=self.name)
