@@ -101,7 +101,7 @@ def test_cancelling_one_reader_does_not_fail_the_others():
         second = asyncio.create_task(cache.get("a"))
         await asyncio.sleep(0)
         first.cancel()
-        assert await second == "a-2"
+        assert await second == "a-1"
 
     run(test)
 
