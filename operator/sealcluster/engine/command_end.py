@@ -13,7 +13,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.records.lost_records import former_cluster
-from sealcluster.phases.backups import copying_backups, saving_keys
+from sealcluster.phases.backups import copying_backups, renewing_store, saving_keys
 from sealcluster.phases.distribute_registry import copying
 from sealcluster.phases.keep_images import storing_images
 from sealcluster.phases.prune_registry import pruning
@@ -55,7 +55,7 @@ def is_finished(report: Report, *, is_new: bool = False, asked: Mapping[str, str
 
 def _awaits_backups(view: ClusterView) -> bool:
     """Returns True while a backup that cannot wait for the next command is stored, or the S3 store must still answer."""
-    return saving_keys(view) or copying_backups(view) or _remedy_awaits_store(view)
+    return saving_keys(view) or copying_backups(view) or renewing_store(view) or _remedy_awaits_store(view)
 
 
 def _tends_registry(report: Report) -> bool:

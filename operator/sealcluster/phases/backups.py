@@ -17,6 +17,7 @@ from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.ports import Records
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Executor, Phase
+from sealcluster.rules.etcd.backup_age import are_old
 from sealcluster.rules.etcd.backup_copies import DIRECTORY, keys_awaiting_copy
 from sealcluster.rules.etcd.backup_places import COPY, STORING, is_urgent, missing_copies, needless_copies, reserve_mib
 from sealcluster.rules.etcd.backups import NextBackup, next_backup, outdated_backups
@@ -92,8 +93,8 @@ class StoreBackups(Phase):
         return PhasePlan()
 
     def _may_save_now(self, view: ClusterView) -> bool:
-        """Return whether the delay after the engine's start is over. Changed keys do not wait for it."""
-        return view.observed_for >= self._delay or keys_awaiting_backup(view) is not None
+        """Return whether the delay after the engine's start is over. Changed keys and a store with only old backups do not wait for it."""
+        return view.observed_for >= self._delay or keys_awaiting_backup(view) is not None or _store_is_old(view)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Delete the outdated backups, or store the next one and record which keys it holds."""
@@ -151,6 +152,17 @@ def _store_is_finished(view: ClusterView) -> bool:
         return False
     left = [action for action in StoreBackups(at_once=True).plan(view).actions if action.type in (SAVE, DELETE)]
     return all(action.key in view.failures for action in left)
+
+
+def _store_is_old(view: ClusterView) -> bool:
+    return view.spec.etcd.backup is not None and view.backups is not None and are_old(view, view.backups.found)
+
+
+def renewing_store(view: ClusterView) -> bool:
+    """Return whether an S3 store with only old backups is about to get a new one. A command waits for it, because no timer does that."""
+    if not _store_is_old(view) or view.spec.paused or view.deleting:
+        return False
+    return Gate(view).wait_of(STORING, "") is None and not _store_is_finished(view)
 
 
 def saving_keys(view: ClusterView) -> bool:

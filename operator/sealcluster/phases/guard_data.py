@@ -18,6 +18,7 @@ from sealcluster.core.safety.activities import Activity
 from sealcluster.core.safety.permits import UPKEEP, WITHOUT_ETCD, Input
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
+from sealcluster.rules.etcd.unsaved import saving_first
 from sealcluster.rules.hosts import missing_data
 from sealcluster.rules.hosts.host_scripts import Script, due_host_scripts, job_of_script
 from sealcluster.rules.hosts.operating_system import is_reboot_requested
@@ -68,7 +69,7 @@ class GuardData(Phase):
                 remedy = missing_data.remedy_for_missing_data(view, host)
                 yield Problem(Reason.HOST_NEEDS_REPAIR, f"{host.name}: {describe_missing(host)}", host.name, self.name, remedy)
         elif missing_data.has_lost_kubelet(view, host):
-            remedy = missing_data.remedy_for_lost_kubelet(view, host)
+            remedy = missing_data.remedy_for_lost_kubelet(view, host, saving_first(view, [host]))
             yield Problem(Reason.HOST_NEEDS_REPAIR, f"{host.name}: its kubelet has lost its files", host.name, self.name, remedy)
         elif missing_data.awaits_former_mount(host) and not host.done(FORGET_JOB, _digest(host)):
             yield Action(self.name, END_WAIT, host.name, why="its data are there", job=FORGET_JOB, repairs=True)

@@ -72,6 +72,20 @@ def restore_command(view: ClusterView, request: str, lost: str = "") -> str:
     return f"sealcluster take-back {view.name}, then {command}" if view.inside else command
 
 
+def snapshots_command(view: ClusterView) -> str:
+    """Return the command that takes a snapshot and stores it as a backup."""
+    if view.by_operator and not view.inside:
+        return f"kubectl seal snapshots {view.name} -n {view.namespace} --take"
+    return f"sealcluster snapshots {view.name} --take"
+
+
+def backup_command(view: ClusterView) -> str:
+    """Return the command that writes a backup to a file."""
+    if view.by_operator and not view.inside:
+        return f"kubectl seal backup FILE -c {view.name} -n {view.namespace}"
+    return f"sealcluster backup FILE -c {view.name}"
+
+
 def power_command(view: ClusterView, request: PowerRequest) -> str:
     """Return how a person has hosts switched, or says that they are off."""
     if view.by_operator and not view.inside:

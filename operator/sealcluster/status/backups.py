@@ -4,13 +4,18 @@ from collections.abc import Iterator
 
 from sealcluster.api.status import MAX_BACKUPS, MAX_VERSION, BackupCopyStatus
 from sealcluster.core.view import ClusterView
+from sealcluster.rules.commands import snapshots_command
+from sealcluster.rules.etcd.backup_age import are_old
 from sealcluster.rules.etcd.backup_copies import DIRECTORY, FIELD, Copy, keeps_copies, stored_copies, usable_copies
 from sealcluster.rules.etcd.backup_places import can_hold, has_failed_copy, holders, host_of_directory, missing_copies
+from sealcluster.rules.etcd.newest_backup import utc
 from sealcluster.rules.etcd.snapshots import has_healthy_member, is_before_first_snapshot
 from sealcluster.rules.keys.encryption import key_file_outside_backups
+from sealcluster.rules.names import BACKUPS
 from sealcluster.status.conditions import moment, shorten, timestamp
 
 NO_BACKUP = "no backup outside the control plane is known"
+OLD_BACKUP = "the newest backup is old"
 FRESH = 600.0
 """Seconds after a snapshot in which the command that took it may still be about to copy it."""
 
@@ -53,7 +58,7 @@ def newest_backup_stored(view: ClusterView) -> float | None:
 
 
 def backup_warnings(view: ClusterView) -> Iterator[str]:
-    """Yield a warning for each copy that was refused, and one if the cluster would be lost with its control-plane hosts or gets no more backups."""
+    """Yield a warning for each copy that was refused, and one if the cluster would be lost with its control-plane hosts, or its backups are or get old."""
     for place, backups in stored_copies(view).items() if view.state.refused_backups else ():
         for copy in (Copy(place, backup) for backup in backups):
             if copy.path in view.state.refused_backups:
@@ -66,8 +71,27 @@ def backup_warnings(view: ClusterView) -> Iterator[str]:
     if not _may_have_backup(view):
         if why := _why_none(view):
             yield f"{NO_BACKUP}: {why}"
+    elif old := _old_backup(view):
+        yield f"{OLD_BACKUP}: {old}"
     elif view.spec.etcd.backup is None and (why := _why_no_newer(view)):
         yield f"the backups outside the control plane are no longer renewed: {why}"
+
+
+def _old_backup(view: ClusterView) -> str:
+    """Return the place and the time of the newest backup if it is old, and the remedy; empty while a command stores a newer one.
+
+    Only the S3 store counts if it has backups, so that copies on workers never hide its failure.
+    """
+    if not view.by_operator and any(action.phase == BACKUPS for action in view.running.values()):
+        return ""
+    renew = f"store a new one, which also shows what keeps that from working: {snapshots_command(view)}"
+    if view.spec.etcd.backup is not None and view.backups is not None and view.backups.found:
+        found = view.backups.found
+        return f"that in the S3 store is of {utc(found[0].time)}; {renew}" if are_old(view, found) else ""
+    copies = surviving_copies(view)
+    if not keeps_copies(view) or not are_old(view, (copy.backup for copy in copies)):
+        return ""
+    return f"that {copies[0].at} is of {utc(copies[0].backup.time)}; {_why_no_newer(view) or renew}"
 
 
 def _why_no_newer(view: ClusterView) -> str:
@@ -97,10 +121,10 @@ def _why_none(view: ClusterView) -> str:
     if not places:
         return _why_no_worker(view)
     if all(has_failed_copy(view, place) for place in places):
-        return f"storing one has failed; try it again, which also shows why: {take_snapshots(view)}"
+        return f"storing one has failed; try it again, which also shows why: {snapshots_command(view)}"
     ages = (view.clock_of(view.hosts[each.host]) - each.snapshot.time for each in missing_copies(view).values())
     is_coming = view.by_operator or all(age < FRESH for age in ages)
-    return "" if is_coming else f"store one: {take_snapshots(view)}"
+    return "" if is_coming else f"store one: {snapshots_command(view)}"
 
 
 def _why_no_worker(view: ClusterView) -> str:
@@ -111,12 +135,5 @@ def _why_no_worker(view: ClusterView) -> str:
     if workers:
         return "no worker that could keep one is in service"
     if view.inside:
-        return f"add a worker, set spec.etcd.backup, or regularly store one in the state directory: {take_snapshots(view)}"
+        return f"add a worker, set spec.etcd.backup, or regularly store one in the state directory: {snapshots_command(view)}"
     return "add a worker, or set spec.etcd.backup"
-
-
-def take_snapshots(view: ClusterView) -> str:
-    """Return the command that takes a snapshot and stores it as a backup."""
-    if view.by_operator and not view.inside:
-        return f"kubectl seal snapshots {view.name} -n {view.namespace} --take"
-    return f"sealcluster snapshots {view.name} --take"

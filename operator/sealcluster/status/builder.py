@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import math
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
 
@@ -35,6 +36,7 @@ from sealcluster.api.remedies import written_for
 from sealcluster.api.status import MAX_ARCH, MAX_BACKUPS, MAX_CLUSTERFILE, MAX_HOST_STATUSES, MAX_RETRY, MAX_SNAPSHOTS, MAX_VERSION
 from sealcluster.core.disruption.drain_purpose import Purpose, drained_for
 from sealcluster.core.disruption.drains import drain_of
+from sealcluster.core.etcd.retention import AnyCopy, ends_of_days
 from sealcluster.core.host_view import HostView
 from sealcluster.core.observed_cluster import BackupView
 from sealcluster.core.plan import Action, PhasePlan, Problem, host_of_queue
@@ -324,13 +326,20 @@ def _certificates(report: Report) -> CertificateExpiry | None:
     return CertificateExpiry(soonest_expiry=timestamp(moment(soonest)), host=host, name="leaf certificates of a control-plane host")
 
 
+def _listed(found: Sequence[tuple[AnyCopy, str]], limit: int) -> list[tuple[AnyCopy, str]]:
+    """Return at most `limit` of these copies with their names, the newest first. The daily ones are among them, or nobody could choose one."""
+    daily = ends_of_days([copy for copy, _ in found])
+    places = sorted(range(len(found)), key=lambda place: place not in daily)[:limit]
+    return [found[place] for place in sorted(places)]
+
+
 def _snapshots(report: Report) -> tuple[SnapshotStatus, ...] | None:
     """By revision, because the hosts' clocks may differ."""
     found = [(s, f"{host.name}/{s.revision}") for host in report.view.hosts.values() if host.facts for s in host.facts.snapshots]
     found.sort(key=lambda entry: (-entry[0].revision, entry[1]))
     shown = tuple(
         SnapshotStatus(name=name, time=timestamp(moment(s.time)), size=s.size, version=shorten(s.version, MAX_VERSION))
-        for s, name in found[:MAX_SNAPSHOTS]
+        for s, name in _listed(found, MAX_SNAPSHOTS)
     )
     return shown or None
 
@@ -340,8 +349,8 @@ def _backups(store: BackupView | None) -> tuple[BackupStatus, ...] | None:
     if store is None or not store.found:
         return None
     return tuple(
-        BackupStatus(name=f"{store.url}/{b.name}", time=timestamp(moment(b.time)), size=b.size, revision=b.revision, version=b.version)
-        for b in store.found[:MAX_BACKUPS]
+        BackupStatus(name=f"{store.url}/{name}", time=timestamp(moment(b.time)), size=b.size, revision=b.revision, version=b.version)
+        for b, name in _listed([(each, each.name) for each in store.found], MAX_BACKUPS)
     )
 
 

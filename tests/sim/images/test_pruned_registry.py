@@ -10,7 +10,6 @@ from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.objects import ObjectId
 from sealcluster.core.plan import PhasePlan, Problem
 from sealcluster.engine.command_end import is_finished
-from sealcluster.phases.backups import SHORT_COMMAND
 from sealcluster.phases.prune_registry import LIST_AGAIN, PRUNE_JOB, PruneFormerImages, pruning
 from sealcluster.rules.etcd.snapshots import DAY, ROLLBACK_PERIOD
 from sealcluster.rules.registry.prune_registry import registries_to_check
@@ -249,10 +248,9 @@ def test_an_idle_cluster_gets_no_writes_and_its_pods_are_listed_only_after_snaps
 
 @pytest.mark.parametrize("has_own_backup", [False, True])
 def test_a_command_prunes_before_it_ends(has_own_backup):
-    async def command(sim, lasts=0.0):
+    async def command(sim):
         sim.submit(spec(entry("v2"), automaticBackups=has_own_backup), managed_by=ManagedBy.COMMAND_LINE)
         sim.start()
-        await asyncio.sleep(lasts)
         await sim.until(is_finished)
         await sim.operators[-1].kill()
 
@@ -264,10 +262,7 @@ def test_a_command_prunes_before_it_ends(has_own_backup):
         (taken,) = sim.machine("m1").snapshots
         by_timer = replace(taken, number=taken.number + 1, revision=sim.kube.etcd.mark(sim.model.now()).revision, time=taken.time + DAY)
         sim.machine("m1").snapshots = (by_timer,)
-        await command(sim)
-        if has_own_backup:
-            assert served(sim, OLD) == ["m1"], "a short command leaves the older backup in the state directory, which needs the image"
-            await command(sim, lasts=SHORT_COMMAND)
+        await command(sim)  # it also replaces the old backup in the state directory, which needs the image
         assert served(sim, OLD) == []
 
     play(scenario)

@@ -7,11 +7,14 @@ import pytest
 
 from sealcluster.api import RETRY_ANNOTATION, SealClusterStatus
 from sealcluster.api.conditions import Reason
-from sealcluster.api.status import MAX_ARCH, MAX_CLUSTERFILE, MAX_RETRY, MAX_VERSION
+from sealcluster.api.status import MAX_ARCH, MAX_BACKUPS, MAX_CLUSTERFILE, MAX_RETRY, MAX_SNAPSHOTS, MAX_VERSION
 from sealcluster.core.cluster_facts import NodeFacts
+from sealcluster.core.facts import Backup
+from sealcluster.core.observed_cluster import BackupView
 from sealcluster.core.plan import Failure, Problem
 from sealcluster.status import builder
 from sealcluster.status.report import make_report
+from unit.core import situations as s
 from unit.core.views import BY_NAME, running_view
 
 LONG = "x" * 5000
@@ -61,3 +64,13 @@ def test_the_number_of_hosts_is_limited():
     many = {f"w{n}": replace(cluster.hosts["w1"], name=f"w{n}") for n in range(1, 4100)}
     result = status(replace(cluster, hosts={"m1": cluster.hosts["m1"], **many}))
     assert (len(result.hosts), result.hosts[0].name) == (4000, "m1")
+
+
+def test_lists_that_are_cut_still_have_the_daily_snapshots_and_backups():
+    ages = [*range(60), *range(s.DAY, 8 * s.DAY, s.DAY)]
+    taken = [s.snapshot(10**6 - age, age) for age in ages]
+    stored = tuple(Backup(str(each.revision), each.time, each.revision, s.VERSION, 1, each.time) for each in taken)
+    result = status(s.cluster(s.snapshots("m1 m2 m3", *taken), s.having(backups=BackupView("s3://b/c", stored))))
+    for listed, limit in ((result.snapshots, MAX_SNAPSHOTS), (result.backups, MAX_BACKUPS)):
+        times = [each.time for each in listed]
+        assert (len(times), len({time[:10] for time in times}), times) == (limit, 8, sorted(times, reverse=True))

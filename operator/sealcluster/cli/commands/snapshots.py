@@ -15,7 +15,7 @@ from sealcluster.cli.options import ClusterArgument, Format, ManagementOptions, 
 from sealcluster.cli.output.columns import table
 from sealcluster.core.errors import invalid_spec
 from sealcluster.rules.self_managed.self_management import operator_entry
-from sealcluster.status.backups import NO_BACKUP
+from sealcluster.status.backups import NO_BACKUP, OLD_BACKUP
 
 
 def snapshots(
@@ -59,7 +59,7 @@ def snapshots(
             "no snapshots are taken between commands", f"to set a timer on the hosts: sealcluster snapshots {view.name} --schedule"
         )
     for warning in look.status.warnings or ():
-        if warning.startswith(NO_BACKUP):
+        if warning.startswith((NO_BACKUP, OLD_BACKUP)):
             print_message(f"warning: {warning}")
     for message, remedy in look.problems:
         print_message(message, remedy)

@@ -11,29 +11,27 @@ from typing import TypeVar
 
 from sealcluster.core.facts import Backup, Snapshot
 
-T = TypeVar("T", Snapshot, Backup)
+AnyCopy = TypeVar("AnyCopy", Snapshot, Backup)
 DAY = 86400
 DAYS = 9
 """The day of the newest copy, and eight before it: the last copy of the seventh is not yet a week old."""
 
 
-def surplus(copies: Sequence[T], keep: int, spared: Container[T] = (), spare: float = math.inf) -> list[T]:
+def ends_of_days(copies: Sequence[Snapshot | Backup]) -> list[int]:
+    """Return the places of the daily copies among these, of which the newest comes first."""
+    days = [copy.time // DAY for copy in copies]
+    return [place for place, day in enumerate(days) if place == 0 or day != days[place - 1]][:DAYS]
+
+
+def surplus(copies: Sequence[AnyCopy], keep: int, spared: Container[AnyCopy] = (), spare: float = math.inf) -> list[AnyCopy]:
     """Return the copies to delete. `copies` has the newest first; the first `keep` and the `spared` ones always stay.
 
     `spare` is the room that is left, in bytes. While it is negative, daily copies go too, the oldest first.
     """
-    gone: list[T] = []
-    daily: list[T] = []
-    days = 0
-    for place, copy in enumerate(copies):
-        ends_day = place == 0 or copy.time // DAY != copies[place - 1].time // DAY
-        days += ends_day
-        if place < keep or copy in spared:
-            continue
-        if ends_day and days <= DAYS:
-            daily.append(copy)
-        else:
-            gone.append(copy)
+    ends = ends_of_days(copies)
+    others = [(place, copy) for place, copy in enumerate(copies) if place >= keep and copy not in spared]
+    daily = [copy for place, copy in others if place in ends]
+    gone = [copy for place, copy in others if place not in ends]
     while daily and spare + sum(copy.size for copy in gone) < 0:
         gone.append(daily.pop())
     return gone

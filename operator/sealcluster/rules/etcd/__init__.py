@@ -15,6 +15,7 @@ backup, after all its hosts were lost. Both give up writes, so only a person can
 - Which snapshot becomes the next backup, and when is one deleted from the S3 store? `backups.py`
 - Which workers keep copies of the backups, and when is a copy deleted? `backup_places.py`
 - Which of these copies can be used? `backup_copies.py`, and `newest_backup.py` for the S3 store
+- Are they old? `backup_age.py`. What does a host have that none of them has? `unsaved.py`
 - When is a restore needed or refused, and which snapshot is suggested? `restore_checks.py`
 - How far has a restore come? `restore.py`
 - What must be written again after it? `after_restore.py`

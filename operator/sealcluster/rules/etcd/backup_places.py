@@ -13,6 +13,7 @@ from sealcluster.core.safety.activities import Activity
 from sealcluster.core.safety.permits import CLUSTER_WORK, Input
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.components import KUBELET_DEFAULTS
+from sealcluster.rules.etcd.backup_age import are_old
 from sealcluster.rules.etcd.backup_copies import (
     DIRECTORY,
     has_former_keys,
@@ -157,10 +158,11 @@ def missing_copies(view: ClusterView) -> dict[str, NextBackup]:
 def is_urgent(view: ClusterView, place: str, missing: Snapshot) -> bool:
     """Return whether even a short command stores this snapshot in this place.
 
-    It does if the place has no backup with the present keys or none from after a restore or a rebuild, and if another place has this one.
+    It does if the place has only old backups, none with the present keys or none from after a restore or a rebuild, and if another
+    place has this one.
     """
     usable = usable_in(view, place)
-    if not usable or has_former_keys(view, place):
+    if not usable or are_old(view, usable) or has_former_keys(view, place):
         return True
     if any(usable[0].time <= time for time in view.state.steps_back[-1:]):
         return True

@@ -11,8 +11,11 @@ def is_newer(backup: Backup, snapshot: Snapshot | None) -> bool:
     return snapshot is None or backup.revision > snapshot.revision or backup.time > round(snapshot.time)
 
 
-def from_s3(view: ClusterView, snapshot: Snapshot | None = None) -> str:
-    """Return the way that uses the newest backup in the S3 store, or why that is none; empty if there is no such backup."""
+def from_s3(view: ClusterView, snapshot: Snapshot | None = None, first: str = "") -> str:
+    """Return the way that uses the newest backup in the S3 store, or why that is none; empty if there is no such backup.
+
+    `first` is what people must do before they reinstall the hosts.
+    """
     if view.spec.etcd.backup is None:
         return ""
     if view.backups is None or view.backups.problem is not None:
@@ -23,7 +26,7 @@ def from_s3(view: ClusterView, snapshot: Snapshot | None = None) -> str:
     if not is_newer(backup, snapshot):
         return f"the newest backup, of {utc(backup.time)}, has nothing newer"
     return (
-        "reinstall the control-plane hosts and rebuild them from the newest backup (docs/disaster-recovery.md), "
+        f"{first}reinstall the control-plane hosts and rebuild them from the newest backup (docs/disaster-recovery.md), "
         f"which discards all writes since {utc(backup.time)}: "
         f"sealcluster recover {view.backups.url}/{backup.name} --identity FILE --signed-by FILE --rebuild"
     )

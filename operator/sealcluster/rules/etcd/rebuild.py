@@ -23,9 +23,10 @@ from sealcluster.core.plan import Problem
 from sealcluster.core.requests import is_served, open_acknowledgements
 from sealcluster.core.view import ClusterView
 from sealcluster.render.fingerprint import fingerprint
-from sealcluster.rules.commands import loss_command
+from sealcluster.rules.commands import backup_command, loss_command
 from sealcluster.rules.etcd.backup_copies import DIRECTORY, Copy, stored_copies, usable_copies
 from sealcluster.rules.etcd.newest_backup import from_s3, is_newer, utc
+from sealcluster.rules.etcd.unsaved import saving_first
 from sealcluster.rules.hosts.ownership import replaced
 from sealcluster.rules.joins.init_control_plane import init_digest
 from sealcluster.rules.keys.encryption import key_file_outside_backups
@@ -188,7 +189,7 @@ def way_to_rebuild(view: ClusterView) -> str:
         return _way_without_images(view)
     copy = _offered_copy(view)
     if copy is None:
-        return from_s3(view) or _without_backup(view)
+        return from_s3(view, first=_saving_first(view)) or _without_backup(view)
     backup = f"the backup of {utc(copy.backup.time)}{_refused_beside(view, copy)}{_unseen_copies(view)}"
     rebuild = f"rebuild the control plane from {backup}, which discards all writes since then"
     if not can_rebuild(view):
@@ -206,10 +207,8 @@ def _way_without_images(view: ClusterView) -> str:
     copy = _offered_copy(view)
     if copy is None:
         return way
-    is_outside = view.by_operator and not view.inside
-    command = f"kubectl seal backup FILE -c {view.name} -n {view.namespace}" if is_outside else f"sealcluster backup FILE -c {view.name}"
     keys = f", but not {file}" if (file := key_file_outside_backups(view)) else ""
-    return f"{way}; this writes the snapshot of {utc(copy.backup.time)} and the CAs{keys} to a file that age opens: {command}"
+    return f"{way}; this writes the snapshot of {utc(copy.backup.time)} and the CAs{keys} to a file that age opens: {backup_command(view)}"
 
 
 def _offered_copy(view: ClusterView) -> Copy | None:
@@ -241,8 +240,13 @@ def _clear_the_way(view: ClusterView) -> str:
     if view.rebuilding:
         return "wait until a new control-plane host is claimed"
     if names := short_list([host.name for host in _awaited(view)]):
-        return f"reinstall {names}, or power them off and put new machines in their place in spec.hosts"
+        return f"{_saving_first(view)}reinstall {names}, or power them off and put new machines in their place in spec.hosts"
     return "power off the former control-plane hosts, whose API still answers"
+
+
+def _saving_first(view: ClusterView) -> str:
+    """Return what a person must save before the former control-plane hosts are wiped."""
+    return saving_first(view, former_hosts(view))
 
 
 def _last_refusal(view: ClusterView) -> str:
@@ -267,7 +271,7 @@ def _without_backup(view: ClusterView) -> str:
             "another state directory or a backup of your own may have them (docs/disaster-recovery.md)"
         )
     return (
-        "delete the cluster and create it again, because no backup is known outside the control plane "
+        f"{_saving_first(view)}delete the cluster and create it again, because no backup is known outside the control plane "
         "(if you have saved one yourself, see docs/disaster-recovery.md)"
     )
 
@@ -277,4 +281,4 @@ def use_backup(view: ClusterView, snapshot: Snapshot | None) -> str:
     copy = _offered_copy(view)
     if copy is not None and is_newer(copy.backup, snapshot):
         return way_to_rebuild(view)
-    return from_s3(view, snapshot)
+    return from_s3(view, snapshot, _saving_first(view))

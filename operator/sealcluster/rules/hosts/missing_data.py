@@ -5,12 +5,13 @@ import posixpath
 from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, SealClusterSpec
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
-from sealcluster.core.hosts.data_markers import BRING_BACK, holds_our_directory, needed_mounts
+from sealcluster.core.hosts.data_markers import BRING_BACK, holds_our_directory, lies_in, needed_mounts
 from sealcluster.core.requests import open_acknowledgements
 from sealcluster.core.view import ClusterView
 from sealcluster.core.volumes import describe_claims, only_on
 from sealcluster.rules.commands import request_command
 
+_ETCD_DATA = "/var/lib/etcd"
 DISK_PREFIX = "disk/"
 _AWAITS_MOUNT = " waits for the disk at "
 """What the units of recipe 5 log. A released recipe never changes."""
@@ -116,8 +117,13 @@ def way_without_data(view: ClusterView, host: HostView) -> str:
         warning = ", so that the cluster then needs a backup" if cannot_rejoin else ""
         lost = f"{' and '.join(content)}{_with_claims(view, host, host.missing_data)}"
         return f"to go on with what is there now, which gives up {lost}{warning}: {_command(view, host)}"
-    reinstall = f"if that disk is lost, reinstall the host, which gives up all data on it{_with_claims(view, host, ())}"
-    return f"{reinstall}, also the only member of etcd: the cluster then needs a backup" if _is_only_member(view, host) else reinstall
+    reinstall = f"reinstall the host, which gives up all data on it{_with_claims(view, host, ())}"
+    if not _is_only_member(view, host):
+        return f"if that disk is lost, {reinstall}"
+    # No job runs there, so no command can save etcd's data.
+    has_data = "etcd" not in host.facts.data.missing.values() and not any(lies_in(_ETCD_DATA, each) for each in host.missing_data)
+    first = f"copy {_ETCD_DATA} to another machine, because it is newer than any backup, and only then " if has_data else ""
+    return f"if that disk is lost, {first}{reinstall}, also the only member of etcd: the cluster then needs a backup"
 
 
 def _with_claims(view: ClusterView, host: HostView, directories: tuple[str, ...]) -> str:
@@ -134,10 +140,10 @@ def has_lost_kubelet(view: ClusterView, host: HostView) -> bool:
     return not has_files and view.joined(host) and not host.node_missing
 
 
-def remedy_for_lost_kubelet(view: ClusterView, host: HostView) -> str:
-    """Return how such a host gets its kubelet back."""
+def remedy_for_lost_kubelet(view: ClusterView, host: HostView, first: str) -> str:
+    """Return how such a host gets its kubelet back. `first` is what people must do before they reinstall it."""
     if _is_only_member(view, host):
-        return "restore /var/lib/kubelet from a copy, or reinstall the host: the status then tells how to rebuild the control plane"
+        return f"restore /var/lib/kubelet from a copy; without one, {first}reinstall the host: the status then tells how to rebuild the control plane"
     return f"let it join again, which keeps its other data: kubectl delete node {host.name}"
 
 

@@ -5,13 +5,13 @@ from dataclasses import replace
 from sealcluster.core.etcd import backup_content
 from sealcluster.core.facts import Disk, Owner
 from sealcluster.core.observed_cluster import BackupView
-from sealcluster.core.plan import Problem
+from sealcluster.core.plan import Action, Problem
 from sealcluster.core.rotation.service_account_keys import with_successor, with_successor_signing
-from sealcluster.phases.backups import StoreBackups, copying_backups
+from sealcluster.phases.backups import SAVE, StoreBackups, copying_backups, renewing_store
 from sealcluster.pki.backup_key import backup_keys
 from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
 from sealcluster.rules.etcd.backup_copies import DIRECTORY, usable_copies
-from sealcluster.rules.etcd.backup_places import missing_copies, needless_copies, reserve_mib
+from sealcluster.rules.etcd.backup_places import COPY, missing_copies, needless_copies, reserve_mib
 from sealcluster.rules.etcd.snapshots import KEYS_JOB
 from sealcluster.rules.records.generations import keys_digest
 from sealcluster.rules.rotation.all_keys import reason_to_keep_signing_key
@@ -21,6 +21,7 @@ from unit.core.situations import (
     COMMAND_LINE,
     CONTROL_PLANE,
     DAY,
+    HOUR,
     INSIDE,
     KEYS,
     NOW,
@@ -221,6 +222,7 @@ SHORT_COMMAND = [in_directory(99), holding("w1 w2", 99), having(observed_for=1.0
     {
         "only the timer has taken a newer snapshot": ([], False),
         "the command runs for long": (having(observed_for=61.0), True),
+        "its backup is old": (having(own_backups=(copy(99, DAY),)), True),
         "the state directory has none": (in_directory(), True),
         "that has failed": ([in_directory(), failed("backups//copy")], False),
         "it has the newest one, and the workers lack that": (in_directory(100), True),
@@ -257,6 +259,31 @@ def test_whether_a_rotation_keeps_the_key_of_the_present_copies(situation, waits
 
 
 OLD_SNAPSHOT = snapshots(CONTROL_PLANE, snapshot(100, 3600))
+STORING = having(running={"backups/w1/copy": Action("backups", COPY, "w1", why="", housekeeping=True)})
+
+
+def aged(seconds):
+    return facts("w1", backups=(copy(99, seconds),))
+
+
+def in_s3(seconds):
+    return [backup_store(), having(backups=BackupView("s3://b/c", (copy(99, seconds),)))]
+
+
+@table(
+    "situation, waits",
+    {
+        "its backup is recent": (in_s3(HOUR), False),
+        "it is old": (in_s3(DAY), True),
+        "the attempt has failed": ([in_s3(DAY), failed(Action("backups", SAVE, why="", subject="m1").key)], False),
+        "the cluster is paused": ([in_s3(DAY), PAUSED], False),
+        "it is being restored": ([in_s3(DAY), RESTORING], False),
+    },
+)
+def test_whether_a_command_waits_for_the_s3_store(situation, waits):
+    view = cluster(NEW, SHORT_COMMAND, situation)
+    assert renewing_store(view) is waits
+    assert not waits or SAVE in [action.type for action in StoreBackups().plan(view).actions]
 
 
 @table(
@@ -278,6 +305,18 @@ OLD_SNAPSHOT = snapshots(CONTROL_PLANE, snapshot(100, 3600))
         "no room": (free("w1 w2 w3", 14_000), Says("eviction threshold")),
         "no room for the next": ([holding("w1", 99), free("w1 w2 w3", 14_000)], Says("no longer renewed", "eviction threshold")),
         "an S3 store gets the next": ([holding("w1", 99), free("w1 w2 w3", 14_000), backup_store()], None),
+        "the newest is two intervals old": (aged(12 * HOUR), None),
+        "it is older": (aged(12 * HOUR + 1), Says("backup is old: that on w1 is of 1970-01-12T01:46:39Z", "--take")),
+        "that suits the interval": ([aged(DAY), spec(etcd={"snapshots": {"interval": "1d"}})], None),
+        "a short interval leaves some time": ([aged(1800), spec(etcd={"snapshots": {"interval": "1m"}})], None),
+        "another worker has a new one": ([aged(DAY), holding("w2", 100)], None),
+        "another claims one from the future": ([aged(DAY), facts("w2", backups=(copy(100, -DAY),))], Says("backup is old")),
+        "it is old for want of room": ([aged(DAY), free("w1 w2 w3", 14_000)], Says("backup is old", "eviction threshold")),
+        "a command is storing the next": ([aged(DAY), in_directory(), STORING], None),
+        "an operator may be at it for ever": ([aged(DAY), STORING], Says("backup is old")),
+        "the S3 store has a new one": ([aged(DAY), in_s3(60)], None),
+        "only the S3 store is behind": ([STORED, in_s3(DAY)], Says("backup is old: that in the S3 store")),
+        "old ones are about to be deleted": ([aged(DAY), OFF], None),
         "it was just turned off": ([STORED, OFF], None),
         "no worker answers": (unreachable("w1 w2 w3"), Says("in service")),
         "the control plane is lost": ([OFF, unreachable(CONTROL_PLANE)], None),

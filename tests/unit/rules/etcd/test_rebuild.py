@@ -49,6 +49,7 @@ REVERTED = [down(1), s.host("m1", host_key=KEY), s.facts("m1", owner=None, journ
 NO_COPIES = s.facts("w1", backups=())
 NEWEST_REFUSED = s.state(refused_backups=(f"w1/{backup(7200, 20).file}",))
 IN_S3 = [s.backup_store(), s.having(backups=BackupView("s3://b/demo", (backup(3600, 10),)))]
+NEWER_ON_M2 = [s.snapshots("m2", s.snapshot(30)), s.no_quorum("m2")]
 NEWCOMER = s.facts("m2", journal={}, manifests=frozenset(), kubelet_server="")
 MADE_UP = [s.sized(1, 2), LOST[0][1:], LOST[1], s.facts("w2", backups=tuple(backup(time, 30) for time in (9000, 8000, 7500)))]
 OF_OTHER_KEYS = s.facts("w1", backups=(replace(backup(7200, 20), key_id="00000000"),))
@@ -72,6 +73,12 @@ def refused(*times):
         "a silent host stays in the spec": ([down(2), reinstalled("m1"), silent("m2")], ("reinstall m2, or",)),
         "a host that left refuses us": ([down(2), reinstalled("m1"), s.unreachable("m2"), s.removed("m2")], ("reinstall m2, or",)),
         "another host answers": ([down(2), reinstalled("m1")], ("reinstall m2, or",)),
+        "it has a newer snapshot": ([down(2), reinstalled("m1"), NEWER_ON_M2], ("m2 has a snapshot of", "only then reinstall m2, or")),
+        "than the S3 store": (
+            [down(2), reinstalled("m1"), NEWER_ON_M2, NO_COPIES, IN_S3],
+            ("m2 has a snapshot of", "only then reinstall the"),
+        ),
+        "and there is no backup": ([down(2), reinstalled("m1"), NEWER_ON_M2, NO_COPIES], ("m2 has a snapshot of", "only then delete")),
         "the API answers": ([LOST, s.api(reachable=True)], ("whose API still answers",)),
         "a worker makes up copies": ([MADE_UP, refused(9000, 8000)], ("@backup-7200-20 ",)),
         "one of its copies was refused": ([MADE_UP, refused(9000)], ("@backup-8000-30 ",)),

@@ -138,7 +138,9 @@ def test_the_next_step(changes, actions, calls_person):
         "other acknowledgements stay": ([NO_ETCD, NO_VOLUMES, acknowledged(f"w2,{OTHER}")], Says(f"=w2,{OTHER},{VALUE}")),
         "a spent one goes": ([NO_ETCD, acknowledged(OTHER)], Says(f"={VALUE}")),
         "the journal is lost": (NO_JOURNAL, Says("reinstall the host")),
-        "with it the only member": ([s.sized(1, 1), NO_JOURNAL], Says("reinstall the host", "needs a backup")),
+        "with it the only member": ([s.sized(1, 1), NO_JOURNAL], Says("copy /var/lib/etcd", "reinstall the host", "needs a backup")),
+        "and its data": ([s.sized(1, 1), data(missing={OURS: "sealcluster", "/srv": "etcd"}), NO_OWNER], Says("is lost, reinstall")),
+        "which were on the same disk": ([s.sized(1, 1), data(missing={"/var/lib": "sealcluster"}), NO_OWNER], Says("is lost, reinstall")),
     },
 )
 def test_the_way_without_the_data_names_what_it_gives_up(changes, way):
