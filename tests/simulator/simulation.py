@@ -284,11 +284,11 @@ def describe(report: Report | None) -> str:
     """Summarize a report in a few lines, for debugging."""
     if report is None:
         return "no report"
-    lines = [f"ready={report.ready} unhealthy={report.view.first_unhealthy or ''!r} step={report.step}"]
+    lines = [f"ready={report.ready} unhealthy='{report.view.first_unhealthy or ''}' step={report.step}"]
     lines += [f"running {a.key}" for a in report.running.values()]
     for name, plan in report.plans.items():
         lines += [
-            f"plan {name}: {a.title} on {a.host or 'cluster'} waiting for {a.waiting_for or ''!r} why {a.why!r}" for a in plan.actions
+            f"plan {name}: {a.title} on {a.host or 'cluster'} waiting for '{a.waiting_for or ''}' why {a.why!r}" for a in plan.actions
         ]
     lines += [f"problem {p}" for p in report.problems]
     return "\n  ".join(lines)

@@ -9,7 +9,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.disruption.drain_purpose import Purpose
 from sealcluster.core.safety.authorisation import Authorisation
 from sealcluster.core.safety.permits import Input, Permit
-from sealcluster.core.waits import OWN_HOST, Awaited, Wait
+from sealcluster.core.waits import OWN_HOST, Wait
 
 
 class Stops(Enum):
@@ -72,8 +72,6 @@ class Action:
     why: str = ""
     waiting_for: Wait | None = None
     """What it waits for. It is None if the action can run now."""
-    waiting_on: str = ""
-    """Host that must act first, where one is known."""
     subject: str = ""
     """The image, architecture or host that it is about, where that is not `host`."""
     urgent: bool = False
@@ -108,12 +106,10 @@ class Action:
     """What it may destroy. The executor refuses everything else that cannot be undone."""
 
     @property
-    def awaited(self) -> Awaited | None:
-        """What it waits for, as data; None if it does not wait, or has only a text."""
-        if not isinstance(self.waiting_for, Wait):
-            return None
-        awaited = self.waiting_for.awaited
-        return replace(awaited, host=self.host) if awaited.host == OWN_HOST else awaited
+    def awaited(self) -> Wait | None:
+        """Its wait, with the name of its host in place of `OWN_HOST`."""
+        wait = self.waiting_for
+        return replace(wait, host=self.host) if wait and wait.host == OWN_HOST else wait
 
     @property
     def title(self) -> str:

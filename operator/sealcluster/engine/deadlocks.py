@@ -6,7 +6,10 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from sealcluster.core.plan import Action, PhasePlan
-from sealcluster.core.waits import Awaited, Kind
+from sealcluster.core.waits import Kind
+
+_Awaited = tuple[Kind, str, str, str]
+"""The kind, host, phase and action of a wait."""
 
 
 def cycle_of_waits(plans: Mapping[str, PhasePlan], running: Mapping[str, Action]) -> tuple[Action, ...]:
@@ -19,8 +22,8 @@ def cycle_of_waits(plans: Mapping[str, PhasePlan], running: Mapping[str, Action]
 
     waiting = {}
     for key, action in planned.items():
-        awaited = action.awaited
-        if key not in started and awaited in ended_by:
+        wait = action.awaited
+        if wait and key not in started and (awaited := (wait.kind, wait.host, wait.phase, wait.action)) in ended_by:
             waiting[key] = awaited
     deadlocked = _deadlocked(waiting, ended_by)
     if not deadlocked:
@@ -42,7 +45,7 @@ def describe_cycle(cycle: Sequence[Action]) -> str:
     return "; ".join(parts)
 
 
-def _deadlocked(waiting: dict[str, Awaited], ended_by: Mapping[Awaited, list[str]]) -> dict[str, Awaited]:
+def _deadlocked(waiting: dict[str, _Awaited], ended_by: Mapping[_Awaited, list[str]]) -> dict[str, _Awaited]:
     """Return those of the waiting actions that can never start, with their waits, by key.
 
     A wait that several actions may end lasts for ever only if none of them can ever start.
@@ -54,24 +57,24 @@ def _deadlocked(waiting: dict[str, Awaited], ended_by: Mapping[Awaited, list[str
         waiting = {key: awaited for key, awaited in waiting.items() if awaited not in can_end}
 
 
-def _actions_by_wait(actions: Sequence[Action]) -> dict[Awaited, list[str]]:
+def _actions_by_wait(actions: Sequence[Action]) -> dict[_Awaited, list[str]]:
     """Return the keys of the actions that may end each wait."""
-    found: dict[Awaited, list[str]] = defaultdict(list)
+    found: dict[_Awaited, list[str]] = defaultdict(list)
     for action in actions:
         for awaited in _waits_ended_by(action, actions):
             found[awaited].append(action.key)
     return dict(found)
 
 
-def _waits_ended_by(action: Action, actions: Sequence[Action]) -> Iterator[Awaited]:
+def _waits_ended_by(action: Action, actions: Sequence[Action]) -> Iterator[_Awaited]:
     """Yield the waits that this action may end. In a wait, an empty host or action stands for any."""
     hosts = {"", action.host, action.subject}
     for host in hosts:
-        yield Awaited(Kind.STEP, host, action.phase, "")
-        yield Awaited(Kind.STEP, host, action.phase, action.type.name)
+        yield Kind.STEP, host, action.phase, ""
+        yield Kind.STEP, host, action.phase, action.type.name
     if not action.repairs:
         return
     if not action.host:  # it repairs the control plane, which may make any host healthy
         hosts = {"", *(other.awaited.host for other in actions if other.awaited)}
     for host in hosts:
-        yield Awaited(Kind.HEALTH, host)
+        yield Kind.HEALTH, host, "", ""

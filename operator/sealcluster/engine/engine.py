@@ -31,6 +31,7 @@ from sealcluster.core.registry.kept_images import Supplied
 from sealcluster.core.requests import with_approval
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import WaitCause, cause_of
 from sealcluster.engine.acceptance import with_acceptable_spec
 from sealcluster.engine.action_results import CONFLICTS, ActionResults
 from sealcluster.engine.async_utils import monotonic
@@ -55,7 +56,7 @@ from sealcluster.engine.scheduler import Scheduler
 from sealcluster.phases import PHASES, Phase
 from sealcluster.phases.backups import DELETE_COPIES, StoreBackups, change_copies
 from sealcluster.phases.pull_images import pull_action
-from sealcluster.rules.disruption.health_gates import hosts_out_of_order, waits_at_gates, waits_for_applications
+from sealcluster.rules.disruption.health_gates import hosts_out_of_order
 from sealcluster.rules.etcd.backup_copies import DIRECTORY, usable_copies
 from sealcluster.rules.etcd.backup_places import COPY
 from sealcluster.rules.records.running_spec import as_running_spec
@@ -415,8 +416,9 @@ class Engine:
         self._background.observe_ports(view)
         self._pace.count(self, len(view.hosts))
         self._observer.to_drain = _hosts_to_drain(plans)
-        self._watch_gates(view, needed=waits_at_gates(plans) and not view.spec.paused)
-        self._observer.applications.is_awaited = waits_for_applications(plans)
+        causes = {cause_of(action.waiting_for) for action in all_actions(plans)}
+        self._watch_gates(view, needed=WaitCause.OBJECT_GATES in causes and not view.spec.paused)
+        self._observer.applications.is_awaited = WaitCause.APPLICATION_GATE in causes
         self._scheduler.cancel_obsolete(view)
         plans = _without_housekeeping(self._scheduler.start(view, plans))
         if self._scheduler.changing:

@@ -7,11 +7,10 @@ from collections.abc import Mapping
 from sealcluster.api.conditions import Reason
 from sealcluster.api.reasons.catalog import CATALOGUE, Nature
 from sealcluster.core.disruption.drains import Cordon, drain_of
-from sealcluster.core.disruption.health_gates import GateWait
 from sealcluster.core.hosts.service import Service, service_of
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import Kind
+from sealcluster.core.waits import Kind, Wait, WaitCause, cause_of
 from sealcluster.engine.deadlocks import cycle_of_waits, describe_cycle
 from sealcluster.engine.planner import all_actions
 from sealcluster.phases import Phase
@@ -33,7 +32,7 @@ class ProgressDeadline:
 
     def __init__(self) -> None:
         self._progress_at = float("-inf")
-        self._plan: frozenset[tuple[str, str | None, bool]] = frozenset()
+        self._plan: frozenset[tuple[str, Wait | None, bool]] = frozenset()
 
     def exceeded(
         self,
@@ -65,7 +64,7 @@ class ProgressDeadline:
         if not waiting:
             return _held_request(view, phases, open_ended, problems)
         for action in waiting:
-            if isinstance(action.waiting_for, GateWait):
+            if cause_of(action.waiting_for) is WaitCause.OBJECT_GATES:
                 return (_closed_gate(view, action, waited),)
         overdue = _first_causes(waiting)
         earliest = overdue[0].phase
@@ -141,9 +140,9 @@ def _explained(action: Action, problems: tuple[Problem, ...]) -> bool:
     Any problem does for an action that waits for other actions. For one that watches hosts, the problem must concern
     these hosts or the whole cluster.
     """
-    if not action.watch:
+    if not action.watch or action.waiting_for is None:
         return bool(problems)
-    involved = {action.host, *action.watch, action.waiting_on}
+    involved = {action.host, *action.watch, action.waiting_for.first_host}
     return any(problem.cluster or problem.host in involved for problem in problems)
 
 

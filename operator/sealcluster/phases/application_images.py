@@ -27,7 +27,7 @@ from sealcluster.core.safety.activities import Activity
 from sealcluster.core.safety.permits import CLUSTER_WORK, Input
 from sealcluster.core.state.add_ons import STARTED, GuestRecord
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import Wait
+from sealcluster.core.waits import Wait, WaitCause, cause_of
 from sealcluster.phases.base import Context, Executor, Phase, provisioning
 from sealcluster.phases.steps.add_on_survey import Surveyor
 from sealcluster.phases.steps.add_ons import AddOnChange
@@ -46,7 +46,6 @@ from sealcluster.rules.add_ons.configs import NO_CONFIGS, configs_digest, config
 from sealcluster.rules.add_ons.host_needs import check_joined_hosts
 from sealcluster.rules.add_ons.inputs import wanted_add_on
 from sealcluster.rules.add_ons.order import (
-    KUBE_PROXY_START,
     TIMEOUT,
     images_before,
     lacks_pod_network,
@@ -228,7 +227,7 @@ class ApplicationImages(Phase):
             if installation is not None:
                 return installation
         watch: tuple[str, ...] = ()
-        if view.leader is not None and waiting_for == KUBE_PROXY_START:
+        if view.leader is not None and cause_of(waiting_for) is WaitCause.KUBE_PROXY:
             watch = (view.leader.name,)
         action = Action(self.name, APPLY, why=verdict.text, waiting_for=waiting_for, subject=image.name, watch=watch)
         if runner is None:
@@ -262,7 +261,7 @@ class ApplicationImages(Phase):
             why=why,
             waiting_for=waiting_for,
             subject=image.name,
-            watch=(host_name,) if waiting_for == KUBE_PROXY_START else (),
+            watch=(host_name,) if cause_of(waiting_for) is WaitCause.KUBE_PROXY else (),
             job=job_name(image),
         )
 

@@ -388,5 +388,5 @@ def _offers_to_peers(host: HostView) -> bool:
 def _waiting_for_pki(view: ClusterView) -> Wait | None:
     """Return what an action that needs the cluster's keys waits for; None once they exist."""
     if view.pki is None:
-        return waits.for_step("the CAs and the registry's password", waits.AUTHORITIES.awaited.phase)
+        return waits.for_step("the CAs and the registry's password", waits.AUTHORITIES.phase)
     return None

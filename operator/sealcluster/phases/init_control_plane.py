@@ -21,7 +21,7 @@ from sealcluster.core.safety.permits import CLUSTER_WORK, Input, Permit
 from sealcluster.core.state import StateRecord
 from sealcluster.core.state.kubeadm import InitRecord
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import Wait
+from sealcluster.core.waits import Kind, Wait, WaitCause, cause_of
 from sealcluster.phases.base import Context, Phase
 from sealcluster.render.kubeadm.documents import patches_directory, render_creation
 from sealcluster.rules import waits
@@ -46,7 +46,7 @@ KUBEADM_INIT = ActionType("init", "initialise the control plane", Stops.NOTHING)
 RECORD = ActionType("record", "record the new cluster", Stops.NOTHING)
 RESET = ActionType("reset", "clean up after the failed attempt", Stops.NOTHING)
 WHY = "the cluster does not exist"
-SUITABLE_RESOLVER = waits.for_person("a resolv.conf that suits all hosts")
+SUITABLE_RESOLVER = Wait("a resolv.conf that suits all hosts", Kind.PERSON, cause=WaitCause.RESOLVER)
 INIT_HOST_PATIENCE = 600.0
 """Seconds without the host of an attempt after which a person is asked."""
 
@@ -73,7 +73,7 @@ class InitControlPlane(Phase):
         action = self._next_action(view)
         if action is None:
             return PhasePlan(total=1)
-        problems = _resolver_problems(view) if action.waiting_for is SUITABLE_RESOLVER else _lost_init_host(view)
+        problems = _resolver_problems(view) if cause_of(action.waiting_for) is WaitCause.RESOLVER else _lost_init_host(view)
         return PhasePlan((action,), problems, total=1)
 
     def permit_of(self, view: ClusterView, action: Action) -> Permit:

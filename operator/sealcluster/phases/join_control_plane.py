@@ -15,7 +15,7 @@ from sealcluster.core.safety.activities import Activity
 from sealcluster.core.safety.permits import HOST_WORK, Input
 from sealcluster.core.unknown import UNKNOWN
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import Wait
+from sealcluster.core.waits import Wait, WaitCause, cause_of
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.etcd_lock import ensure_no_etcd_job, etcd_lock, remove_member
 from sealcluster.phases.steps.join import RESET, join, reset
@@ -151,7 +151,7 @@ class JoinControlPlane(Phase):
         watch: tuple[str, ...],
     ) -> Action:
         """Return the action of this kind for a host that is to join."""
-        is_being_prepared = waiting_for in (waits.ITS_BOOTSTRAP, waits.ITS_CERTIFICATES)
+        is_being_prepared = cause_of(waiting_for) is WaitCause.HOST_SETUP
         action = Action(self.name, kind, host.name, why=WHY, waiting_for=waiting_for, watch=watch, watch_slowly=is_being_prepared)
         if kind is JOIN:
             return replace(action, job=JOIN_JOB)

@@ -6,7 +6,7 @@ from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB, RESET_JOB
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.safety.permits import HOST_WORK, Input
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import Wait
+from sealcluster.core.waits import Wait, WaitCause, cause_of
 from sealcluster.phases.base import Context, Phase
 from sealcluster.phases.steps.join import RESET, join, reset
 from sealcluster.rules import waits
@@ -49,7 +49,7 @@ class JoinWorkers(Phase):
             given = authorisations.to_undo_attempt(view, host)
             return Action(self.name, RESET, host.name, why=why, job=RESET_JOB, undoes=self.key(host.name, JOIN), authorisation=given)
         waiting_for = self._waiting_for(view, host)
-        watch = tuple(closed_ports(view, host)) if waiting_for == CLOSED_PORTS else ()
+        watch = tuple(closed_ports(view, host)) if cause_of(waiting_for) is WaitCause.CLOSED_PORTS else ()
         return Action(self.name, JOIN, host.name, why=why, waiting_for=waiting_for, watch=watch, job=JOIN_JOB)
 
     @staticmethod

@@ -110,8 +110,6 @@ class RemovalStep:
 
     kind: ActionType
     waiting_for: Wait | None = None
-    waiting_on: str = ""
-    """The host that must act first, where one is known."""
     on: str = ""
     """The host on which it runs. If it is empty, that is the leaving host itself."""
 
@@ -196,12 +194,11 @@ class RemoveHosts(Phase):
             step.on or host.name,
             why=self._why_it_leaves(view, host),
             waiting_for=step.waiting_for,
-            waiting_on=step.waiting_on,
             subject=host.name if step.kind is REMOVE_MEMBER else "",
             gated=step.kind in (CORDON, DRAIN),
             takes_slot=Purpose.REMOVAL if leads_to_drain else None,
             watch=(host.name,),
-            watch_slowly=step.kind is BEGIN and bool(step.waiting_on),
+            watch_slowly=step.kind is BEGIN and bool(step.waiting_for and step.waiting_for.first_host),
             job={CLEAN: CLEAN_JOB, UNDO_JOIN: UNDO_JOIN_JOB}.get(step.kind, ""),
             authorisation=authorise(view, host) if authorise else None,
         )
@@ -384,7 +381,7 @@ class RemoveHosts(Phase):
         guard = None if drain_has_begun else replacement_guard(view, host)
         guard = guard or quorum_guard(view, host)
         if guard is not None:
-            return _waiting_step(host, guard.wait, waiting_on=guard.host)
+            return _waiting_step(host, guard.wait.behind(guard.host))
         if _has_yet_to_begin(host):
             return RemovalStep(BEGIN)
         node = view.node(host)
@@ -394,7 +391,7 @@ class RemoveHosts(Phase):
             return RemovalStep(DRAIN)
         guard = clients_guard(view, host)
         if guard is not None:
-            return RemovalStep(CLEAN, guard.wait, waiting_on=guard.host)
+            return RemovalStep(CLEAN, guard.wait.behind(guard.host))
         if view.registry is not None and has_only_copy(view, host):
             text = f"{host.name} is not reset: it has the only copy of the cluster images, and {view.registry.name} cannot get one"
             remedy = f"end the maintenance of {view.registry.name}, or fix what status.warnings says about its copy"
@@ -519,9 +516,9 @@ def _has_yet_to_begin(host: HostView) -> bool:
     return not (host.entry.is_being_removed if host.departs else host.entry.has_begun_to_leave)
 
 
-def _waiting_step(host: HostView, wait: Wait, *, waiting_on: str = "") -> RemovalStep:
+def _waiting_step(host: HostView, wait: Wait) -> RemovalStep:
     """Return the step that the plan shows while a removal is held up: its begin or, after that, the cleaning."""
-    return RemovalStep(BEGIN if _has_yet_to_begin(host) else CLEAN, wait, waiting_on)
+    return RemovalStep(BEGIN if _has_yet_to_begin(host) else CLEAN, wait)
 
 
 async def _run_step_of_rejoin(context: Context, view: ClusterView, host: HostView, kind: ActionType) -> None:

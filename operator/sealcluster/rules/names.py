@@ -8,7 +8,7 @@ import hashlib
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import JOIN_JOB, RESET_JOB, kind_of_step
 from sealcluster.core.ops import File
-from sealcluster.core.waits import for_health, for_person
+from sealcluster.core.waits import Kind, Wait, WaitCause
 
 PULL_IMAGES = "pull-images"
 PREPARE_HOSTS = "prepare-hosts"
@@ -42,8 +42,8 @@ JOIN_TIMEOUT = 600.0
 READ_RECORD_STEP = "read-state-record"
 """The step of a failure that was waiting for the records. It says nothing about the change that was to follow."""
 
-REACHABLE_API_SERVER = for_health("a reachable API server")
-CLOSED_PORTS = for_person("closed ports to be opened")
+REACHABLE_API_SERVER = Wait("a reachable API server", Kind.HEALTH, cause=WaitCause.API_SERVER)
+CLOSED_PORTS = Wait("closed ports to be opened", Kind.PERSON, cause=WaitCause.CLOSED_PORTS)
 """What joins wait for."""
 PLAN_DIGEST_LENGTH = 12
 """Characters of the digest that people copy."""

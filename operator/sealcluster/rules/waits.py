@@ -3,7 +3,18 @@
 from sealcluster.core.host_view import HostView
 from sealcluster.core.hosts.service import Service, service_of
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import OWN_HOST, Wait, for_connection, for_health, for_person, for_step, for_time, with_known_end
+from sealcluster.core.waits import (
+    OWN_HOST,
+    Kind,
+    Wait,
+    WaitCause,
+    for_connection,
+    for_health,
+    for_person,
+    for_step,
+    for_time,
+    with_known_end,
+)
 from sealcluster.rules.names import ETCD_RESTORE, JOIN_CONTROL_PLANE, PULL_CONTAINER_IMAGES, PULL_IMAGES, REPLACE_AUTHORITIES
 
 __all__ = ["OWN_HOST", "for_connection", "for_health", "for_person", "for_step", "for_time", "with_known_end"]
@@ -12,12 +23,12 @@ CLUSTER_IMAGES = for_step("the cluster images", PULL_IMAGES)
 AUTHORITIES = for_step("the CAs", "certificate-authorities")
 COMPLETE_CONTROL_PLANE = for_time("the control plane to be complete")
 ETCD = for_health("etcd to answer")
-PORT_TEST = for_time("the test of the ports between the hosts")
+PORT_TEST = Wait("the test of the ports between the hosts", Kind.TIME, cause=WaitCause.PORT_TEST)
 RESTORE = for_step("the restore of etcd to end", ETCD_RESTORE)
 ITS_API_SERVER = for_health("its API server", OWN_HOST)
 ITS_API_SERVER_TO_ANSWER = for_health("its API server to answer", OWN_HOST)
-ITS_BOOTSTRAP = for_step("its bootstrap", "bootstrap", OWN_HOST)
-ITS_CERTIFICATES = for_step("its certificates", "certificates", OWN_HOST)
+ITS_BOOTSTRAP = Wait("its bootstrap", Kind.STEP, OWN_HOST, "bootstrap", cause=WaitCause.HOST_SETUP)
+ITS_CERTIFICATES = Wait("its certificates", Kind.STEP, OWN_HOST, "certificates", cause=WaitCause.HOST_SETUP)
 ITS_CONTAINER_IMAGES = for_step("its container images", PULL_CONTAINER_IMAGES, OWN_HOST)
 ITS_HOSTS_FILE = for_step("its entries in /etc/hosts", "hosts-file", OWN_HOST)
 ITS_ROOTFS = for_step("the root file system", "distribute-rootfs", OWN_HOST)

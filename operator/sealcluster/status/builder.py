@@ -253,7 +253,7 @@ def _plan(report: Report) -> PlanStatus | None:
             phase=a.phase,
             what=shorten(a.title, SHORT),
             why=_cut(_why(a), SHORT),
-            waiting_for=_cut(a.waiting_for, SHORT),
+            waiting_for=_cut(str(a.waiting_for or ""), SHORT),
             blocked_by=_cut(report.blocked_by(a), SHORT),
         )
         for a in actions[:MAX_PLAN_STEPS]

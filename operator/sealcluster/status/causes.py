@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
@@ -48,8 +47,7 @@ def after_cause(found: Sequence[Diagnosis], text: str) -> str:
 
 def describe_wait(action: Action) -> str:
     """Return what the action waits for. The text names the host that waits, unless the wait itself names the host that is awaited."""
-    awaited = action.awaited.host if action.awaited else ""
-    names_awaited_host = awaited in re.split(r"[\s,:]+", str(action.waiting_for))
+    names_awaited_host = action.awaited is not None and action.awaited.names_its_host
     subject = "" if names_awaited_host or not action.host else f"{action.host} is "
     return f"{subject}waiting for {action.waiting_for}"
 

@@ -80,7 +80,7 @@ def why_not_ready(view: ClusterView, details: Mapping[C, ConditionValue]) -> str
     if view.network.faults:
         return f"the pod network: {view.network.fault}"
     if view.first_unhealthy:
-        return view.first_unhealthy
+        return view.first_unhealthy.text
     if untested := untested_hosts(view, view.desired_hosts):
         return f"a test pod to start on {untested}"
     kind = first_failing(details, (kind for kind in HEALTH if kind is not C.SPEC_VALID))

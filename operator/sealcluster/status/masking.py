@@ -11,7 +11,6 @@ from dataclasses import replace
 
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.safety.masking import SecretMask
-from sealcluster.core.waits import Wait
 
 
 def masked_plan(plan: PhasePlan, mask: SecretMask) -> PhasePlan:
@@ -25,10 +24,10 @@ def masked_plan(plan: PhasePlan, mask: SecretMask) -> PhasePlan:
 def masked_action(action: Action, mask: SecretMask) -> Action:
     """Return the action without secrets. It is copied only if it has some, because a plan may have thousands."""
     wait = action.waiting_for
-    if all(mask(text) == text for text in (action.why, wait or "", *action.details)):
+    if all(mask(text) == text for text in (action.why, str(wait or ""), *action.details)):
         return action
     if wait is not None:
-        wait = Wait(mask(str(wait)), wait.awaited)
+        wait = replace(wait, text=mask(wait.text))
     return replace(action, why=mask(action.why), waiting_for=wait, details=tuple(map(mask, action.details)))
 
 

@@ -15,11 +15,11 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.safety.permits import Input
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import WaitCause
 from sealcluster.phases import Phase
 from sealcluster.rules.names import PULL_IMAGES
 from sealcluster.rules.repair.diagnosis import Diagnosis
 from sealcluster.rules.repair.treatment import goes_on_by_itself
-from sealcluster.rules.waits import PORT_TEST
 from sealcluster.status.causes import after_cause, describe_wait, explained_wait
 from sealcluster.status.conditions import Cause
 from sealcluster.status.problems import is_only_down, waits_of_retries
@@ -160,7 +160,7 @@ def _next_action(view: ClusterView, plans: Mapping[str, PhasePlan], stuck: Abstr
 
 def _stands_still(action: Action, stuck: AbstractSet[str]) -> bool:
     """True for an action that waits, unless it only waits for hosts that go on by themselves."""
-    if action.waiting_for == PORT_TEST:
+    wait = action.waiting_for
+    if wait is None or wait.cause is WaitCause.PORT_TEST:
         return False
-    awaited = (*action.watch, action.waiting_on) if action.waiting_on else action.watch
-    return bool(action.waiting_for) and (not action.watch or not stuck.isdisjoint(awaited))
+    return not action.watch or any(host in stuck for host in (*action.watch, wait.first_host) if host)

@@ -22,7 +22,7 @@ from sealcluster.api.status import AddOnState, AddOnStatus, ConditionStatus
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import Kind
+from sealcluster.core.waits import Kind, WaitCause, cause_of
 from sealcluster.phases import Phase
 from sealcluster.phases.application_images import unready_add_on
 from sealcluster.phases.kubeconfig import own_address
@@ -96,7 +96,8 @@ class Report:
         evicts = action.drains and action.type is not UNDRAINED
         blockers = self.view.cluster.drain_blockers.get(action.host, ()) if evicts else ()
         gates = self.view.gates
-        if action.gated and gates is not None and gates.unhealthy and action.waiting_for and action.waiting_for != gates.awaited:
+        waits_before_gates = action.gated and cause_of(action.waiting_for) not in (None, WaitCause.OBJECT_GATES)
+        if waits_before_gates and gates is not None and gates.unhealthy:
             blockers = (gates.awaited, *blockers)
         return self.view.mask("; ".join(blockers))
 

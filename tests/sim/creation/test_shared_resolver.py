@@ -99,7 +99,7 @@ def test_no_problem_is_reported_while_a_script_may_still_solve_it():
     async def scenario(sim):
         give_resolved(sim, "m1")
         report = await sim.until(
-            lambda report: any(action.waiting_for is SUITABLE_RESOLVER for action in report.plans["init-control-plane"].actions)
+            lambda report: any(action.waiting_for == SUITABLE_RESOLVER for action in report.plans["init-control-plane"].actions)
         )
         assert report.problems == ()
 
@@ -141,7 +141,7 @@ def test_no_problem_is_reported_while_another_control_plane_host_may_still_becom
         give_resolved(sim, "m2")
         sim.model.power_off(sim.machine("m1"))
         report = await sim.until(
-            lambda report: any(action.waiting_for is SUITABLE_RESOLVER for action in report.plans["init-control-plane"].actions)
+            lambda report: any(action.waiting_for == SUITABLE_RESOLVER for action in report.plans["init-control-plane"].actions)
         )
         assert report.view.hosts["m3"].preparing
         assert report.plans["init-control-plane"].problems == ()

@@ -152,7 +152,9 @@ def test_an_edit_during_a_restore_is_a_named_wait():
         document["hosts"].append(specs.host("w9", 99, "worker"))
         sim.submit(SealClusterSpec.model_validate(document), annotations=sim.desired.annotations)
         report = await sim.until(lambda report: report.plans.get("claim") and report.plans["claim"].actions)
-        assert [(action.host, action.waiting_for) for action in report.plans["claim"].actions] == [("w9", "the restore of etcd to end")]
+        assert [(action.host, str(action.waiting_for)) for action in report.plans["claim"].actions] == [
+            ("w9", "the restore of etcd to end")
+        ]
         assert report.step.phase == "etcd-restore"
         await sim.settled()
         assert sim.nodes() == ["m1", "w9"]

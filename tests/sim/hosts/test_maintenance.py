@@ -87,13 +87,13 @@ def test_hosts_in_maintenance_count_as_unavailable():
         await sim.settled()
         sim.submit(cluster("m1", "w1", "w2", "w3", aside=["w1", "w2"]))
         report = await sim.until(
-            lambda r: any("maxUnavailable" in (a.waiting_for or "") for a in r.plans["maintenance"].actions) and not r.running
+            lambda r: any("maxUnavailable" in str(a.waiting_for) for a in r.plans["maintenance"].actions) and not r.running
         )
         assert cordoned(sim) == {"w1"}
         await sim.apply(cluster("m1", "w1", "w2", "w3", aside=["w2"]))
         assert cordoned(sim) == {"w2"}
         sim.submit(upgraded(cluster("m1", "w1", "w2", "w3", aside=["w2"])))
-        report = await sim.until(lambda r: any("maintenance of w2" in (a.waiting_for or "") for a in r.plans["rollout"].actions))
+        report = await sim.until(lambda r: any("maintenance of w2" in str(a.waiting_for) for a in r.plans["rollout"].actions))
         await asyncio.sleep(HOUR)
         assert cordoned(sim) == {"w2"}
         assert report.conditions[C.AVAILABLE].status is ConditionStatus.TRUE
@@ -123,7 +123,7 @@ def test_a_control_plane_host_is_set_aside_only_if_etcd_can_do_without_it():
         await sim.until(lambda r: r.view.hosts["m3"].error is not None)
         sim.submit(cluster("m1", "m2", "m3", "w1", aside=["m2"]))
         report = await sim.until(lambda r: any(a.waiting_for for a in r.plans["maintenance"].actions))
-        assert "1 of 3 would be left, 2 are needed" in report.plans["maintenance"].actions[0].waiting_for
+        assert "1 of 3 would be left, 2 are needed" in report.plans["maintenance"].actions[0].waiting_for.text
         await asyncio.sleep(HOUR)
         assert cordoned(sim) == set()
         sim.model.power_on(sim.machine("m3"))

@@ -103,7 +103,7 @@ def test_without_a_quorum_nothing_moves_until_all_members_answer():
         sim.work()
         sim.submit(moved(FIVE, NEW))
         await asyncio.sleep(200)
-        assert {a.waiting_for for a in sim.last.plans["move-hosts"].actions if a.host in ("m1", "m2")} == {"m3 to answer"}
+        assert {str(a.waiting_for) for a in sim.last.plans["move-hosts"].actions if a.host in ("m1", "m2")} == {"m3 to answer"}
         sim.model.power_on(sim.machine("m3"))
         assert_followed(sim.model, sim.kube, (await sim.settled()).view.spec)
 

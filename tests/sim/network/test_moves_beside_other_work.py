@@ -120,10 +120,10 @@ def test_etcd_learns_new_addresses_and_drops_a_lost_member_one_after_another():
         report = await sim.until(lambda report: any(action.type is UPDATE_MEMBER for action in report.running.values()))
         view = report.view
         updating = {queue: action for queue, action in report.running.items() if action.type is UPDATE_MEMBER}
-        assert "tell etcd the new address" in reason_not_to_disrupt(replace(view, running=updating), view.hosts["m1"], Stops.MEMBER)
+        assert "tell etcd the new address" in reason_not_to_disrupt(replace(view, running=updating), view.hosts["m1"], Stops.MEMBER).text
         removing = {"m3": Action("remove-hosts", REMOVE_MEMBER, "m3", subject="m1")}
         planned = MoveHosts().plan(replace(view, running=removing)).actions
-        assert [action.waiting_for for action in planned if action.type is UPDATE_MEMBER] == ["the etcd change on m3"]
+        assert [str(action.waiting_for) for action in planned if action.type is UPDATE_MEMBER] == ["the etcd change on m3"]
         await sim.settled()
         assert sim.voters() == ["m2", "m3"]
 

@@ -216,7 +216,7 @@ def test_a_rollout_stops_at_the_host_whose_update_broke_the_network_and_repairs_
 
     async def alarm_in_plan(sim):
         def is_held(report):
-            waits = [action.waiting_for for action in report.plans["rollout"].actions if action.waiting_for]
+            waits = [action.waiting_for.text for action in report.plans["rollout"].actions if action.waiting_for]
             return any("which worked before the last update: w1 reaches no pod" in text for text in waits)
 
         await sim.until(is_held, 600)

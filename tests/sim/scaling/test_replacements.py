@@ -11,7 +11,7 @@ from sim.simulate import cluster, rows, simulate
 from simulator import specs
 from simulator.model.model import RENAMED
 from simulator.model.user_pods import App, UserPods
-from tables import table
+from tables import in_words, table
 
 
 def with_applications(sim, *nodes):
@@ -22,7 +22,7 @@ def with_applications(sim, *nodes):
 
 
 def waits(sim):
-    return {action.host: action.waiting_for for action in sim.last.plans["remove-hosts"].actions}
+    return {action.host: in_words(action.waiting_for) for action in sim.last.plans["remove-hosts"].actions}
 
 
 def test_the_only_worker_stays_while_its_replacement_is_silent_and_a_revert_costs_nothing():

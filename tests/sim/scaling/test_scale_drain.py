@@ -102,7 +102,7 @@ def test_no_node_is_cleaned_while_no_api_server_can_tell_what_runs_there():
         sim.work()
         sim.submit(cluster("m1", "w2"))
         waiting = await sim.until(lambda r: r.view.generation == 2 and r.view.now > sim.model.now() - 1)
-        assert any(a.waiting_for == "a reachable API server" for a in waiting.plans["remove-hosts"].actions)
+        assert any(str(a.waiting_for) == "a reachable API server" for a in waiting.plans["remove-hosts"].actions)
         assert "w1" not in sim.work()
         sim.workloads.failing = False
         await sim.settled()

@@ -81,7 +81,7 @@ def test_a_blocked_drain_goes_on_although_another_worker_is_set_aside_meanwhile(
         await sim.until(lambda r: any(p.reason == "DrainBlocked" for p in r.problems))
         hosts = [{**row, "maintenance": row["name"] == "w2"} for row in rows(*names)]
         sim.submit(spec(hosts=hosts) if removed else upgraded(spec(hosts=hosts)))
-        await sim.until(lambda r: any("w1 to" in (a.waiting_for or "") for a in r.plans["maintenance"].actions))
+        await sim.until(lambda r: any("w1 to" in str(a.waiting_for) for a in r.plans["maintenance"].actions))
         sim.kube.blocked_evictions.clear()
         await sim.settled()
         assert {name for name, node in sim.kube.nodes.items() if node.unschedulable} == {"w2"}

@@ -145,7 +145,7 @@ def test_a_join_that_the_learner_of_a_host_in_maintenance_holds_up_names_that_ho
         assert f"cannot join the control plane while {failed[0]} is in maintenance" in told.message
         assert told.remedy == f"remove maintenance: true from the entry of {failed[0]} in spec.hosts"
         waits = {f"the maintenance of {failed[0]} to end"}
-        await sim.until(lambda report: {action.waiting_for for action in report.plans["join-control-plane"].actions} == waits, 300)
+        await sim.until(lambda report: {str(action.waiting_for) for action in report.plans["join-control-plane"].actions} == waits, 300)
         await sim.apply(cluster(hosts="m1 m2 m3"))
 
     simulate(cluster(hosts="m1 m2 m3"), scenario)

@@ -54,7 +54,7 @@ def test_a_repair_drains_only_after_the_maintenance_of_another_host():
         SICKNESSES["wrong-bridge"].befall(sim.machine("w2"), sim.model.now())
         await asyncio.sleep(900)
         (action,) = sim.last.plans["repair-hosts"].actions
-        assert action.waiting_for == "the maintenance of w1 to end: spec.rollout.maxUnavailable is 1"
+        assert action.waiting_for.text == "the maintenance of w1 to end: spec.rollout.maxUnavailable is 1"
         await sim.apply(cluster(*HOSTS, "w3", hostRepair={"rebuild": True}), 1200)
         assert sim.machine("w2").boots == 2
 

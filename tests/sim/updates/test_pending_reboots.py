@@ -14,6 +14,7 @@ from simulator import specs
 from simulator.model import shutdowns
 from simulator.model.machine import SHUTDOWN_SCHEDULE
 from simulator.model.shutdowns import order_reboot
+from tables import in_words
 
 HOSTS = "m1 m2 m3 w1 w2"
 
@@ -30,7 +31,7 @@ def watch_outages(sim):
 
 
 def waits(sim):
-    return {action.host: action.waiting_for for plan in sim.last.plans.values() for action in plan.actions}
+    return {action.host: in_words(action.waiting_for) for plan in sim.last.plans.values() for action in plan.actions}
 
 
 @pytest.mark.parametrize("ending", ["shutdown -r +1", "reboot"])
@@ -111,6 +112,6 @@ def test_a_reboot_that_nobody_saw_begin_ends_with_the_kubelets_report(monkeypatc
         await sim.settled()
         assert (boots(sim, "w1"), ran(sim, "w1")) == ([2], ["kernel"])
         view = replace(sim.last.view, cluster=former_nodes)
-        assert reason_to_await_reboot(view, view.hosts["w1"]) == "its kubelet to report the reboot"
+        assert reason_to_await_reboot(view, view.hosts["w1"]).text == "its kubelet to report the reboot"
 
     simulate(cluster(), scenario)

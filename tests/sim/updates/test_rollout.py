@@ -270,7 +270,7 @@ def test_a_control_plane_host_that_is_drained_waits_while_etcd_needs_it():
         for _ in range(600):
             await asyncio.sleep(1)
             assert sim.kube.etcd.quorum()
-        assert next(a.waiting_for for a in sim.last.plans["rollout"].actions if a.host == "m1") == "etcd on m3 to be healthy"
+        assert next(str(a.waiting_for) for a in sim.last.plans["rollout"].actions if a.host == "m1") == "etcd on m3 to be healthy"
         sim.model.power_on(sim.machine("m3"))
         await sim.settled()
 

@@ -47,8 +47,6 @@ class Checks:
         self._hands_off.report(report)
         self._held_back.report(report)
         self.ready.report(report)
-        texts = (a for plan in report.plans.values() for a in plan.actions if a.waiting_for and not a.awaited)
-        self._record(f"{action.phase} waits for {action.waiting_for} without data, so no cycle through it can be found" for action in texts)
         self._record(refused_remedies(report))
         if self._sim.workloads.applications is not None:
             self._record(self._sim.workloads.applications.violations(report))

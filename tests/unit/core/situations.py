@@ -21,7 +21,7 @@ from sealcluster.core.plan import Failure, Hold, Problem
 from sealcluster.core.ports import PKI
 from sealcluster.core.requests import with_served
 from sealcluster.core.state.kubeadm import InitRecord
-from sealcluster.core.waits import for_person
+from sealcluster.core.waits import Wait, for_person
 from unit.core import views
 
 NOW = 1_000_000.0
@@ -32,7 +32,7 @@ KEYS = PKI(("ca", "key"), ("etcd", "key"), ("proxy", "key"), ("sa", "key"))
 
 
 class Says:
-    """Equals any text that has all these parts, so that a row need not repeat a long message."""
+    """Equals any text or wait that has all these parts, so that a row need not repeat a long message."""
 
     __hash__ = None
 
@@ -40,7 +40,7 @@ class Says:
         self.parts = parts
 
     def __eq__(self, text):
-        return isinstance(text, str) and all(part in text for part in self.parts)
+        return isinstance(text, str | Wait) and all(part in str(text) for part in self.parts)
 
     def __repr__(self):
         return f"Says{self.parts}"

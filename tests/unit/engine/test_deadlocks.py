@@ -1,13 +1,11 @@
 """Waits as data, and the cycles among them."""
 
-import copy
-import pickle
 from dataclasses import replace
 
 import pytest
 
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
-from sealcluster.core.waits import OWN_HOST, Awaited, Kind, for_connection, for_health, for_person, for_step
+from sealcluster.core.waits import OWN_HOST, for_connection, for_health, for_person, for_step
 from sealcluster.engine.deadlocks import cycle_of_waits
 from sealcluster.engine.progress_deadline import DEADLINE, ProgressDeadline
 from unit.core.views import spec, view
@@ -22,9 +20,8 @@ def cycle(*actions, running=()):
     return [action.key for action in cycle_of_waits({"all": PhasePlan(actions)}, {action.queue: action for action in running})]
 
 
-def test_a_wait_reads_as_its_text_and_keeps_its_data_in_copies():
-    for action in (MOVE, replace(MOVE, why="again"), copy.deepcopy(MOVE), pickle.loads(pickle.dumps(MOVE))):
-        assert (action.waiting_for, action.awaited) == ("its certificates", Awaited(Kind.STEP, "m1", "sign"))
+def test_a_wait_for_the_own_host_is_one_for_the_host_of_its_action():
+    assert MOVE.awaited == for_step("its certificates", "sign", "m1")
     assert replace(MOVE, waiting_for=None).awaited is None
 
 
@@ -33,7 +30,7 @@ def test_a_cycle_is_named_without_those_who_only_wait_behind_it():
     assert cycle(behind, MOVE, SIGN) == ["move/m1/do", "sign/m1/do"]
 
 
-@pytest.mark.parametrize("wait", ["", "only words", for_person("you"), for_connection("m1 to answer", "m1"), for_step("m2", "move", "m2")])
+@pytest.mark.parametrize("wait", [None, for_person("you"), for_connection("m1 to answer", "m1"), for_step("m2", "move", "m2")])
 def test_a_chain_that_ends_elsewhere_is_no_cycle(wait):
     assert cycle(MOVE, replace(SIGN, waiting_for=wait)) == []
 

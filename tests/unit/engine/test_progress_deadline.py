@@ -16,9 +16,9 @@ from unit.core.views import spec, view
 
 BY_NAME = {phase.name: phase for phase in PHASES}
 DO = ActionType("do", "do it", Stops.NOTHING)
-LISTEN = Action("distribute-registry", DO, "m1", waiting_for="the registry to answer", watch=("m1",))
-FETCH = Action("distribute-rootfs", DO, "w1", waiting_for="the parts in the registry")
-READY = Action("kubeconfig", DO, waiting_for="an API server to answer")
+LISTEN = Action("distribute-registry", DO, "m1", waiting_for=waits.for_time("the registry to answer"), watch=("m1",))
+FETCH = Action("distribute-rootfs", DO, "w1", waiting_for=waits.for_time("the parts in the registry"))
+READY = Action("kubeconfig", DO, waiting_for=waits.for_time("an API server to answer"))
 PLANS = {"distribute-rootfs": PhasePlan((FETCH,)), "distribute-registry": PhasePlan((LISTEN,)), "kubeconfig": PhasePlan((READY,))}
 
 
@@ -62,7 +62,7 @@ def test_an_action_of_the_cluster_is_not_reported_if_there_is_any_problem():
 
 
 def test_an_action_that_waits_for_a_host_is_not_reported_if_that_host_has_a_problem():
-    join = Action("join-control-plane", DO, "m3", waiting_for="m2 to join", waiting_on="m2", watch=("m3",))
+    join = Action("join-control-plane", DO, "m3", waiting_for=waits.for_time("m2 to join").behind("m2"), watch=("m3",))
     plans = {"join-control-plane": PhasePlan((join,))}
     assert overdue(plans=plans) == [("ControlPlaneUnhealthy", "m3")]
     assert overdue((Problem("DiskFull", "", "m2", "preflight"),), plans=plans) == []
@@ -86,7 +86,7 @@ def test_nothing_is_reported_while_a_job_runs_on_a_host():
 def test_a_changed_plan_restarts_the_deadline():
     deadline = ProgressDeadline()
     deadline.exceeded(at(0), BY_NAME, PLANS, {}, ())
-    other = {**PLANS, "kubeconfig": PhasePlan((replace(READY, waiting_for="an API server"),))}
+    other = {**PLANS, "kubeconfig": PhasePlan((replace(READY, waiting_for=waits.for_time("an API server")),))}
     assert deadline.exceeded(at(DEADLINE), BY_NAME, other, {}, ()) == ()
     assert len(deadline.exceeded(at(2 * DEADLINE), BY_NAME, other, {}, ())) == 1
 

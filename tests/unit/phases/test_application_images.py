@@ -7,6 +7,7 @@ import pytest
 from sealcluster.core.images.resolved import CNI_CONFIG_LAST, NETWORK, ImageInfo
 from sealcluster.phases.application_images import ApplicationImages
 from sealcluster.rules.add_ons.order import KUBE_PROXY_START
+from tables import in_words
 from unit.core.views import host, running_view
 
 REGISTRY = "the registry to hold the images"
@@ -20,7 +21,7 @@ def waits_for(*, network, kube_proxy=False, joined=(), cni_config_last="false"):
     labels = {NETWORK: "true", CNI_CONFIG_LAST: cni_config_last} if network else {}
     image = ImageInfo("r/x:v1", "x", "sha256:1", "amd64", "application", labels=labels, commands=("true",))
     (action,) = ApplicationImages().plan(replace(cluster, hosts=hosts, images={"amd64": (image,)})).actions
-    return action.waiting_for, action.watch
+    return in_words(action.waiting_for), action.watch
 
 
 @pytest.mark.parametrize(
@@ -34,7 +35,7 @@ def waits_for(*, network, kube_proxy=False, joined=(), cni_config_last="false"):
     ids=["CoreDNS would hang", "kube-proxy runs", "without kube-proxy", "its pods wait themselves"],
 )
 def test_the_pod_network_waits_for_kube_proxy_and_not_for_the_slowest_host(state, expected):
-    assert waits_for(network=True, **state) == expected
+    assert waits_for(network=True, **state) == in_words(expected)
 
 
 def test_other_applications_wait_for_all_hosts():

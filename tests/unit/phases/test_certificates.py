@@ -11,6 +11,7 @@ from sealcluster.phases import certificates
 from sealcluster.phases.certificates import API_SERVER_JOB, API_SERVER_LIFE, RENEW, RESTART, RESTART_API, Certificates
 from sealcluster.rules.keys.certificates import CONTROLLERS_JOB
 from sealcluster.rules.names import RESTART_CONTROLLERS_JOB
+from tables import in_words
 from unit.core.views import journal, running_view
 
 PHASE = Certificates()
@@ -44,13 +45,13 @@ def test_nothing_is_planned_before_its_time():
 
 
 def test_one_host_at_a_time():
-    assert planned(cluster("m1", "m2")) == {"m1": (RENEW, None), "m2": (RENEW, "the certificates of m1")}
+    assert in_words(planned(cluster("m1", "m2"))) == {"m1": (RENEW, None), "m2": (RENEW, "the certificates of m1")}
 
 
 def test_a_renewal_ends_with_the_restart_before_the_next_begins():
     steps = {CONTROLLERS_JOB: JournalEntry(CONTROLLERS_JOB, "new", 1, "done")}
     view = cluster("m2", steps=steps)
-    assert planned(view) == {"m1": (RESTART, None), "m2": (RENEW, "the certificates of m1")}
+    assert in_words(planned(view)) == {"m1": (RESTART, None), "m2": (RENEW, "the certificates of m1")}
     restarted = {**steps, RESTART_CONTROLLERS_JOB: JournalEntry(RESTART_CONTROLLERS_JOB, "new", 1, "done")}
     assert planned(cluster("m2", steps=restarted)) == {"m2": (RENEW, None)}
 
@@ -70,7 +71,7 @@ def test_the_only_control_plane_host_restarts_too_and_says_so():
 
 
 def test_every_api_server_must_answer():
-    assert planned(cluster("m1", unhealthy=("m2",))) == {"m1": (RENEW, "the API server on m2")}
+    assert in_words(planned(cluster("m1", unhealthy=("m2",)))) == {"m1": (RENEW, "the API server on m2")}
 
 
 def test_hosts_that_are_down_do_not_let_the_others_expire():
@@ -93,7 +94,7 @@ def test_the_next_host_goes_first_while_a_failure_waits_for_its_retry():
 
 def test_api_servers_restart_before_the_certificate_in_their_memory_expires():
     old = cluster(now=API_SERVER_LIFE * 0.67)
-    assert planned(old) == {
+    assert in_words(planned(old)) == {
         "m1": (RESTART_API, None),
         "m2": (RESTART_API, "the certificates of m1"),
         "m3": (RESTART_API, "the certificates of m1"),
@@ -123,7 +124,7 @@ def test_a_wrong_clock_renews_nothing_and_signs_no_new_names():
     condition = PHASE.conditions(view, PHASE.plan(view))["CertificatesValid"]
     assert condition.status == "True"
     assert "expires in 2 days; its renewal waits for the operator's clock to be right" in condition.message
-    assert "the operator's clock" in planned(with_clock(cluster(lacking=("m1",)), 60.0))["m1"][1]
+    assert "the operator's clock" in in_words(planned(with_clock(cluster(lacking=("m1",)), 60.0))["m1"][1])
 
 
 def test_a_short_validity_is_no_reason_to_warn():

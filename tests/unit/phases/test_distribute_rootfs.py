@@ -8,6 +8,7 @@ import pytest
 from sealcluster.core.images.resolved import ImageInfo, Part, Revision
 from sealcluster.phases.distribute_rootfs import EXCHANGE, EXCHANGE_PORT, FETCH, OFFER, SEND, DistributeRootfs, sources
 from simulator.exchange import exchange
+from tables import in_words
 from unit.core.views import host, journal, spec, view
 
 PART = "a" * 64
@@ -67,7 +68,7 @@ def test_the_plan_tells_the_sources():
     last = next(action for action in actions if action.host == "w6")
     assert last.sources == ("w5", "w3", "w1")
     assert last.why.endswith("from w5, w3, w1")
-    assert last.waiting_for == "m1 to offer them"
+    assert in_words(last.waiting_for) == "m1 to offer them"
 
 
 @pytest.mark.parametrize("size", [5, 8, 9, 200, 2000])

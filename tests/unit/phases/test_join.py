@@ -12,6 +12,7 @@ from sealcluster.core.state import StateRecord
 from sealcluster.core.state.kubeadm import InitRecord
 from sealcluster.phases.join_control_plane import JoinControlPlane
 from sealcluster.phases.join_workers import JoinWorkers
+from tables import in_words
 from unit.core.views import CLUSTER_ID, facts, host, journal, running_view, spec, view
 
 INTERRUPTED = JournalEntry(JOIN_JOB, "d", 1, "started", None, 5.0)
@@ -43,7 +44,7 @@ def join_waits_for(phase, name, role, state):
 
 @pytest.mark.parametrize(("phase", "name", "role"), [(JoinControlPlane(), "m9", "control-plane"), (JoinWorkers(), "w9", "worker")])
 def test_a_repeated_join_waits_for_the_bootstrap(phase, name, role):
-    assert join_waits_for(phase, name, role, "interrupted") == "its bootstrap"
+    assert in_words(join_waits_for(phase, name, role, "interrupted")) == "its bootstrap"
 
 
 @pytest.mark.parametrize(("phase", "name", "role"), [(JoinControlPlane(), "m9", "control-plane"), (JoinWorkers(), "w9", "worker")])

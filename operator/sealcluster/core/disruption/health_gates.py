@@ -8,18 +8,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from sealcluster.core.objects import Object, ObjectId, condition, field_at, printable
-from sealcluster.core.waits import Wait
 
 if TYPE_CHECKING:
     from sealcluster.api import Gate
-
-
-class GateWait(Wait):
-    """A wait for nothing but the gates. They are read only while an action has one."""
-
-
-class ApplicationWait(Wait):
-    """A wait for nothing but the built-in gate `Applications`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB
 from sealcluster.core.observed_cluster import is_add_on
 from sealcluster.core.state.add_ons import STARTED
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import Wait
+from sealcluster.core.waits import Kind, Wait, WaitCause
 from sealcluster.rules import waits
 from sealcluster.rules.add_ons.network_updates import is_network, is_out_of_order
 from sealcluster.rules.add_ons.state import current_facts, judge_add_on
@@ -26,7 +26,7 @@ from sealcluster.rules.registry.distribute_registry import tree_ready
 from sealcluster.rules.registry.pull_container_images import pulled_or_failed
 from sealcluster.rules.rollout.applications import may_end_stop
 
-KUBE_PROXY_START = waits.for_health("kube-proxy to start")
+KUBE_PROXY_START = Wait("kube-proxy to start", Kind.HEALTH, cause=WaitCause.KUBE_PROXY)
 """What the pod network waits for."""
 KUBE_PROXY_PORT = 10256
 """Port of kube-proxy's health check."""

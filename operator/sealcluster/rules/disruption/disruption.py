@@ -149,7 +149,7 @@ def _with_budget_wait(view: ClusterView, action: Action, budget: Budget) -> Acti
     """Return the action, with a wait if `spec.rollout.maxUnavailable` has no room for its host."""
     purpose = slot_of(view, action) if _is_about_to_start(view, action) else None
     wait = budget.reason_to_wait(view.hosts[action.disrupted_host], purpose) if purpose else None
-    return action if wait is None else replace(action, waiting_for=wait, waiting_on=wait.awaited.host)
+    return action if wait is None else replace(action, waiting_for=wait.behind(wait.host))
 
 
 def _is_about_to_start(view: ClusterView, action: Action) -> bool:

@@ -74,7 +74,7 @@ class Budget:
         if sum(len(hosts) - (host.name in hosts) for hosts in counted) < max_unavailable(view):
             return None
         wait = next(wait for hosts in counted for name, wait in hosts.items() if name != host.name)
-        return Wait(f"{wait}: spec.rollout.maxUnavailable is {view.spec.rollout.max_unavailable}", wait.awaited)
+        return wait.because(f"spec.rollout.maxUnavailable is {view.spec.rollout.max_unavailable}")
 
     def _ignored_by(self, host: HostView, purpose: Purpose) -> set[Absence]:
         """Return the kinds of hosts that this one does not wait for, because they may wait for it."""

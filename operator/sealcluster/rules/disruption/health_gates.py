@@ -5,16 +5,15 @@ With gates for objects, hosts go down one at a time, and the next one only when 
 its own drain may be what closes them.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 from sealcluster.core.disruption.drain_purpose import Purpose, drained_for
 from sealcluster.core.disruption.drains import Cordon, drain_of, is_drain_blocked
-from sealcluster.core.disruption.health_gates import ApplicationWait, GateWait
 from sealcluster.core.host_view import HostView
 from sealcluster.core.hosts.service import Service, service_of
-from sealcluster.core.plan import Action, PhasePlan
+from sealcluster.core.plan import Action
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import Awaited, Kind, Wait
+from sealcluster.core.waits import Kind, Wait, WaitCause
 from sealcluster.rules import waits
 from sealcluster.rules.removal.removal_guards import replacement_guard
 from sealcluster.rules.rollout.applications import reason_to_await_applications
@@ -42,23 +41,11 @@ def _reason_to_await_objects(view: ClusterView, host: HostView, starting: Sequen
         return _wait_for_host(other)
     verdict = view.gates
     if verdict is None or verdict.gates != gates:
-        return GateWait("a check of spec.rollout.gates", Awaited(Kind.TIME))
+        return Wait("a check of spec.rollout.gates", Kind.TIME, cause=WaitCause.OBJECT_GATES)
     if not verdict.awaited:
         return None
     kind = Kind.HEALTH if verdict.unhealthy else Kind.TIME
-    return GateWait(verdict.awaited, Awaited(kind))
-
-
-def waits_at_gates(plans: Mapping[str, PhasePlan]) -> bool:
-    """Return whether any action waits for nothing but the gates."""
-    actions = (action for plan in plans.values() for action in plan.actions)
-    return any(isinstance(action.waiting_for, GateWait) for action in actions)
-
-
-def waits_for_applications(plans: Mapping[str, PhasePlan]) -> bool:
-    """Return whether any action waits for nothing but the built-in gate."""
-    actions = (action for plan in plans.values() for action in plan.actions)
-    return any(isinstance(action.waiting_for, ApplicationWait) for action in actions)
+    return Wait(verdict.awaited, kind, cause=WaitCause.OBJECT_GATES)
 
 
 def hosts_out_of_order(view: ClusterView) -> frozenset[str]:

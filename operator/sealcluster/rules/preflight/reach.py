@@ -8,7 +8,7 @@ from sealcluster.core.network.reach import Circumstances, Finding, Link, Replies
 from sealcluster.core.plan import Action
 from sealcluster.core.reuse import reusable
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import Wait
+from sealcluster.core.waits import Wait, WaitCause, cause_of
 from sealcluster.rules import waits
 from sealcluster.rules.names import CLOSED_PORTS, PREPARE_HOSTS
 from sealcluster.rules.preflight.links import Demand, demands, is_new, servers
@@ -154,7 +154,7 @@ def after_port_tests(view: ClusterView, actions: Iterable[Action], *, claims: bo
     for action in actions:
         found = [wait for wait in (of_hosts.get(action.host), of_all) if wait is not None]
         if claims:
-            found = [wait for wait in found if wait == waits.PORT_TEST]
+            found = [wait for wait in found if wait.cause is WaitCause.PORT_TEST]
         must_wait = bool(found) and not action.waiting_for and is_new(view, view.hosts[action.host])
         result.append(replace(action, waiting_for=found[0]) if must_wait else action)
     return tuple(result)
@@ -165,7 +165,7 @@ def check_reach(view: ClusterView) -> Iterator[Check]:
     by_host: dict[str, dict[_State, list[Link]]] = {}
     for link, (demand, state) in _states(view).items():
         by_host.setdefault(demand.host, {}).setdefault(state, []).append(link)
-    scope = CLUSTER if _wait_of_creation(view) == CLOSED_PORTS else HOST
+    scope = CLUSTER if cause_of(_wait_of_creation(view)) is WaitCause.CLOSED_PORTS else HOST
     for name, links in by_host.items():
         if _State.BLOCKS in links:
             yield _failure(view, name, links[_State.BLOCKS], ERROR)._replace(scope=scope)

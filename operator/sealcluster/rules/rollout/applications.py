@@ -12,7 +12,6 @@ from sealcluster.api import ACCEPT_UNAVAILABLE_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.disruption.drains import drain_of
-from sealcluster.core.disruption.health_gates import ApplicationWait
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images.resolved import ImageInfo, version_numbers
 from sealcluster.core.objects import short_list
@@ -21,7 +20,7 @@ from sealcluster.core.reuse import reusable
 from sealcluster.core.rollout.applications import ApplicationVerdict, Shortfall, hosts_away
 from sealcluster.core.state.rollout import MovedRecord, MovedWorkload
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import Awaited, Kind
+from sealcluster.core.waits import Kind, Wait, WaitCause
 from sealcluster.rules.add_ons.configs import configs_digest
 from sealcluster.rules.add_ons.state import current_facts
 from sealcluster.rules.commands import request_command
@@ -37,18 +36,18 @@ _MOST_OFFERED = 20
 """The number of workloads that one command accepts."""
 
 
-def reason_to_await_applications(view: ClusterView, host: HostView | None = None) -> ApplicationWait | None:
+def reason_to_await_applications(view: ClusterView, host: HostView | None = None) -> Wait | None:
     """Return what the drain of this host waits for, or without a host the end of the rollout. None: it may go on."""
     if view.spec.rollout.application_gate is None or not view.state.moved.workloads:
         return None
     if host is not None and _is_rolled_back(view, host):
         return None
     if _verdict(view) is None:
-        return ApplicationWait("a check of the applications", Awaited(Kind.TIME))
+        return Wait("a check of the applications", Kind.TIME, cause=WaitCause.APPLICATION_GATE)
     shortfalls = _shortfalls(view)
     if not shortfalls or (host is not None and _may_cure(view, host)):
         return None
-    return ApplicationWait(f"the applications: {_describe(shortfalls)}", Awaited(Kind.HEALTH))
+    return Wait(f"the applications: {_describe(shortfalls)}", Kind.HEALTH, cause=WaitCause.APPLICATION_GATE)
 
 
 def stopped_by_applications(view: ClusterView, waiting: Sequence[HostView], phase: str, held: Sequence[str] = ()) -> Iterator[Problem]:

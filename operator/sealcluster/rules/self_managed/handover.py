@@ -78,9 +78,9 @@ def waits_only_for_workers(view: ClusterView, plans: Mapping[str, PhasePlan], pr
 def _is_held_up(action: Action, silent: Collection[str]) -> bool:
     """Return True if the action waits for one of these hosts, for a person, or for another action, which is judged by itself."""
     awaited = action.awaited
-    if action.host in silent or action.waiting_on in silent:
+    if action.host in silent:
         return True
-    return awaited is not None and (awaited.host in silent or awaited.kind in (Kind.STEP, Kind.PERSON))
+    return awaited is not None and (awaited.host in silent or awaited.first_host in silent or awaited.kind in (Kind.STEP, Kind.PERSON))
 
 
 def requests_for_operator(annotations: Mapping[str, str]) -> dict[str, str]:

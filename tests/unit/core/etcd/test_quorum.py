@@ -16,7 +16,7 @@ from sealcluster.core.etcd.quorum import (
 )
 from sealcluster.core.facts import ObservedMember
 from sealcluster.core.unknown import Answer
-from tables import table
+from tables import in_words, table
 from unit.core.situations import (
     CONTROL_PLANE,
     NO_API,
@@ -149,7 +149,7 @@ def test_a_member_that_never_started_gets_the_name_of_the_joining_host():
     },
 )
 def test_what_a_new_member_waits_for(before, wait):
-    assert reason_not_to_add(before) == wait
+    assert in_words(reason_not_to_add(before)) == wait
 
 
 @table(

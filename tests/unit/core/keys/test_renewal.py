@@ -38,8 +38,8 @@ def test_the_median_of_the_hosts_tells_whether_the_operators_clock_is_right(skew
 
 
 def test_the_message_says_which_way():
-    assert "is 60 s behind the control-plane hosts' clocks" in wrong_clock(with_skews(60))
-    assert "is 60 s ahead of the control-plane hosts' clocks" in wrong_clock(with_skews(-60))
+    assert "is 60 s behind the control-plane hosts' clocks" in wrong_clock(with_skews(60)).text
+    assert "is 60 s ahead of the control-plane hosts' clocks" in wrong_clock(with_skews(-60)).text
 
 
 def test_due_is_by_the_hosts_clocks():

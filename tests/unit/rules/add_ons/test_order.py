@@ -8,7 +8,7 @@ from sealcluster.core.state.add_ons import GuestRecord
 from sealcluster.core.state.kubeadm import InitRecord
 from sealcluster.rules.add_ons.inputs import wanted_add_on
 from sealcluster.rules.add_ons.order import lacks_pod_network, wait_for_cluster, wait_for_earlier_add_on, wait_for_unreachable_runner
-from tables import table
+from tables import in_words, table
 from unit.rules.installed import (
     BLANK,
     CLAIMED,
@@ -45,7 +45,7 @@ RUNS = GuestRecord("d", -1, "w1")
 def test_commands_never_run_on_two_hosts_at_once(record, host, waits):
     view = view_of(BASE, {"w1": host, "state": {"guests": {"shop": record} if record else {}}})
     wait = "w1 to answer, for at most 31 minutes: the commands may still run there"
-    assert wait_for_unreachable_runner(view, SHOP) == (wait if waits else None)
+    assert in_words(wait_for_unreachable_runner(view, SHOP)) == (wait if waits else None)
 
 
 EMPTY_REGISTRY = {"m1": {"ran": {"registry-tree": None}}}
@@ -79,7 +79,7 @@ LACKS_TAR = BLANK | {"tools_missing": frozenset({"tar"}), "distribution": ("debi
     },
 )
 def test_what_an_application_waits_for(situation, wait):
-    assert wait_for_cluster(view_of(BASE, situation), SHOP) == wait
+    assert in_words(wait_for_cluster(view_of(BASE, situation), SHOP)) == wait
 
 
 NO_DNS = {"cluster": {"dns_ready": False}}
@@ -95,7 +95,7 @@ NO_DNS = {"cluster": {"dns_ready": False}}
     },
 )
 def test_only_the_first_pod_network_precedes_the_update_of_the_control_plane(situation, image, waits):
-    assert (wait_for_cluster(view_of(BASE, {"m1": OUTDATED}, situation), image) == "m1 to be updated") is waits
+    assert (in_words(wait_for_cluster(view_of(BASE, {"m1": OUTDATED}, situation), image)) == "m1 to be updated") is waits
 
 
 WITH_PROXY = {"m1": {"listening": frozenset({10256})}}
@@ -113,7 +113,7 @@ WITH_PROXY = {"m1": {"listening": frozenset({10256})}}
     },
 )
 def test_the_pod_network_does_not_wait_for_joins(image, situation, wait):
-    assert wait_for_cluster(view_of(BASE, {"w1": BLANK}, situation), image) == wait
+    assert in_words(wait_for_cluster(view_of(BASE, {"w1": BLANK}, situation), image)) == wait
 
 
 OPERATOR = application("operator", labels={ADD_ON: "true"})
@@ -139,7 +139,7 @@ def test_an_add_on_waits_for_the_webhooks_of_an_earlier_one(images, facts, waits
     record, observed = GuestRecord(applied, 0, time=NOW), replace(AddOnFacts(NOW, applied), **facts)
     view = view_of(base, {"state": {"guests": {"operator": record}}, "cluster": {"add_ons": {"operator": observed}}})
     [shop] = [image for image in images if image.name == "shop"]
-    assert wait_for_earlier_add_on(view, shop) == ("the add-on operator to start" if waits else None)
+    assert in_words(wait_for_earlier_add_on(view, shop)) == ("the add-on operator to start" if waits else None)
 
 
 @table(

@@ -22,7 +22,7 @@ from sealcluster.rules.adoption.conversion import (
 from sealcluster.rules.names import digest_of
 from sealcluster.rules.network.hosts_file import hosts_block, hosts_entries
 from sealcluster.rules.network.load_balancer import HAPROXY_MANIFEST, balancer_files
-from tables import table
+from tables import in_words, table
 from unit.core import views
 from unit.rules.adoption.inspections import STORED, cluster
 from unit.rules.installed import (
@@ -168,7 +168,7 @@ LACKS_NAME = {"missing_certificates": ("apiserver",)}
     },
 )
 def test_what_a_preparation_waits_for(situation, wait):
-    assert ask(reason_not_to_prepare, "w1", with_its_files("w1", situation)) == wait
+    assert in_words(ask(reason_not_to_prepare, "w1", with_its_files("w1", situation))) == wait
 
 
 UNPREPARED = {"ran": {"prepare-conversion": None}}

@@ -11,9 +11,10 @@ from sealcluster.core.plan import Action, ActionType, Failure, PhasePlan, Proble
 from sealcluster.core.repair.symptoms import KUBELET, Part
 from sealcluster.core.state.hosts import MAINTENANCE
 from sealcluster.core.state.power import Outage, OutageStep
+from sealcluster.core.waits import for_person
 from sealcluster.phases import certificates, rollout
 from sealcluster.rules.disruption.disruption import admit, is_stopping, reason_not_to_disrupt, reason_to_keep_quorum, third_member
-from tables import table
+from tables import in_words, table
 from unit.core import situations as s
 from unit.core import views
 from unit.core.drain_situations import fails_test, sick
@@ -105,7 +106,7 @@ TABLE = {
 @pytest.mark.parametrize("situation", TABLE)
 def test_what_each_disruption_waits_for(situation):
     view, *expected = TABLE[situation]
-    found = [reason_not_to_disrupt(view, view.hosts["m1"], stops, **how) for stops, how in COLUMNS]
+    found = [in_words(reason_not_to_disrupt(view, view.hosts["m1"], stops, **how)) for stops, how in COLUMNS]
     assert [text[: len(start)] if start else text for text, start in zip(found, expected, strict=True)] == expected
 
 
@@ -116,7 +117,7 @@ def test_workers_do_not_wait_for_the_control_plane():
 
 def waits(view, *actions):
     plans = admit(view, {action.phase: PhasePlan((action,)) for action in actions})
-    return [plan.actions[0].waiting_for for plan in plans.values()]
+    return [in_words(plan.actions[0].waiting_for) for plan in plans.values()]
 
 
 def test_a_new_action_passes_the_gate_without_asking():
@@ -140,7 +141,7 @@ def test_an_action_that_cannot_start_takes_no_turn():
     upgrade = replace(UPGRADE, host="m1")
     failed = Failure(1, Problem("CertificateFailed", "it failed", "m2"), retry_at=60.0)
     assert waits(running_view(failures={RESTART.key: failed}), RESTART, upgrade) == [GO, GO]
-    held = replace(upgrade, waiting_for="a Secret")
+    held = replace(upgrade, waiting_for=for_person("a Secret"))
     assert waits(running_view(), held, RESTART) == ["a Secret", GO]
 
 
@@ -247,4 +248,4 @@ def test_only_a_member_stays_on_for_the_quorum(name, wait):
 def test_no_update_starts_in_the_pass_in_which_a_restore_does():
     restore = Action("restore", ActionType("stop", "stop", Stops.CLUSTER))
     assert waits(running_view(), UPGRADE, restore) == ["the restore of etcd to end", GO]
-    assert waits(running_view(), UPGRADE, replace(restore, waiting_for="a snapshot"))[0] == GO
+    assert waits(running_view(), UPGRADE, replace(restore, waiting_for=for_person("a snapshot")))[0] == GO

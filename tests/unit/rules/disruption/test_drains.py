@@ -225,4 +225,4 @@ def test_which_action_repeats_the_drain(action, changes, repeats, slot):
 def test_the_phases_of_one_pass_share_the_budget(first, changes, second_waits):
     second = Action("rollout", rollout.DRAIN, "w1", takes_slot=Purpose.UPDATE)
     (admitted,) = admit(cluster(changes), {each.phase: PhasePlan((each,)) for each in (first, second)})["rollout"].actions
-    assert (bool(admitted.waiting_for), admitted.waiting_on) == (second_waits, "w2" if second_waits else "")
+    assert (admitted.waiting_for and admitted.waiting_for.first_host) == ("w2" if second_waits else None)

@@ -4,11 +4,11 @@ from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.disruption.health_gates import GateVerdict
-from sealcluster.core.plan import Failure, PhasePlan, Problem
+from sealcluster.core.plan import Failure, Problem
 from sealcluster.core.state.hosts import MAINTENANCE
-from sealcluster.core.waits import Kind
-from sealcluster.rules.disruption.health_gates import reason_to_await_gates, waits_at_gates
-from tables import table
+from sealcluster.core.waits import Kind, WaitCause, cause_of
+from sealcluster.rules.disruption.health_gates import reason_to_await_gates
+from tables import in_words, table
 from unit.core import views
 from unit.core.situations import cluster, entry, having, in_maintenance, no_node, node, removed, spec, unclaimed, under_way, unreachable
 
@@ -54,8 +54,8 @@ BY_HAND = node("w1", unschedulable=True)
 )
 def test_a_drain_waits_for_the_gates_until_it_has_begun(situation, kind):
     wait = reason_to_await_gates(cluster(GATED, situation), drain("w1"), ())
-    assert (wait and wait.awaited.kind) is kind
-    assert waits_at_gates({"rollout": PhasePlan((drain("w2"), replace(drain("w1"), waiting_for=wait)))}) is (kind is not None)
+    assert (wait and wait.kind) is kind
+    assert (cause_of(wait) is WaitCause.OBJECT_GATES) is (kind is not None)
 
 
 @table(
@@ -79,4 +79,4 @@ def test_a_drain_waits_for_the_gates_until_it_has_begun(situation, kind):
     },
 )
 def test_hosts_pass_the_gates_one_at_a_time(situation, wait):
-    assert reason_to_await_gates(cluster(GATED, verdict(), situation), drain("w1"), ()) == wait
+    assert in_words(reason_to_await_gates(cluster(GATED, verdict(), situation), drain("w1"), ())) == wait

@@ -23,7 +23,7 @@ from sealcluster.rules.etcd.restore_checks import (
     second_cluster_problems,
 )
 from sealcluster.rules.names import ETCD_RESTORE
-from tables import table
+from tables import in_words, table
 from unit.core import views
 from unit.core.situations import (
     ADOPTED,
@@ -150,7 +150,7 @@ RESTARTS = "the API server on m2 to answer again"
     },
 )
 def test_kubelets_return_first_while_they_can(situation, wait):
-    assert reason_to_await_kubelets(cluster(situation)) == wait
+    assert in_words(reason_to_await_kubelets(cluster(situation))) == wait
 
 
 FROM_M1 = Says("remove them from spec.hosts", "from the data of m1", "restore=m1/data")

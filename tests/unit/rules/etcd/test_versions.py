@@ -5,7 +5,7 @@ from sealcluster.core.journal_steps import ETCD_PATCH_JOB
 from sealcluster.core.paths import ETCD_MANIFEST
 from sealcluster.core.plan import Problem
 from sealcluster.rules.etcd.versions import image_of_new_member, missing_patches, needed_patch, waiting_for_member_patch
-from tables import table
+from tables import in_words, table
 from unit.core.situations import (
     CONTROL_PLANE,
     NOT_CREATED,
@@ -63,7 +63,7 @@ PINNED = spec(kubeadm={"cluster": {"apiVersion": "kubeadm.k8s.io/v1beta4", "etcd
 def test_every_member_takes_a_late_patch_first(situation, patch, awaited):
     view, m1 = on("m1", UPGRADE, situation)
     assert needed_patch(view, m1) == patch
-    assert waiting_for_member_patch(view, m1) == (awaited and f"etcd on {awaited} to run 3.5.26 or newer")
+    assert in_words(waiting_for_member_patch(view, m1)) == (awaited and f"etcd on {awaited} to run 3.5.26 or newer")
 
 
 @table(

@@ -2,7 +2,7 @@
 
 from sealcluster.core.images.image_content import ContainerdFacts, ContentFacts
 from sealcluster.rules.hosts.operating_system import is_to_reboot, next_script, reason_for_os_work, reason_to_await_reboot, reboot_job
-from tables import table
+from tables import in_words, table
 from unit.rules.installed import DRAINED, FAILED, NOW, UNREACHABLE, ask, combined, view_of
 
 IF_REQUIRED = {"spec": {"rollout": {"reboot": "IfRequired"}}}
@@ -89,4 +89,4 @@ STALE_NODE = {"node": {"boot_id": "former boot"}}
 def test_a_drained_host_reboots_waits_or_goes_on(host, step):
     view = view_of(IF_REQUIRED, {"w1": DRAINED | host})
     drained = view.hosts["w1"]
-    assert ("reboot" if is_to_reboot(view, drained) else reason_to_await_reboot(view, drained)) == step
+    assert (in_words("reboot" if is_to_reboot(view, drained) else reason_to_await_reboot(view, drained))) == step

@@ -2,7 +2,7 @@
 
 from sealcluster.core.facts import EtcdFacts, ObservedMember
 from sealcluster.rules.joins.join import has_passed_the_lock, may_be_joining, must_reset, waiting_for_cluster
-from tables import table
+from tables import in_words, table
 from unit.core import views
 from unit.rules.installed import (
     BLANK,
@@ -81,7 +81,7 @@ REPLACED = {"m2": REMOVED | at("v1.33.1"), "m3": INSTALLED}
     },
 )
 def test_what_a_join_waits_for(name, situation, wait):
-    assert ask(waiting_for_cluster, name, {"w2": INSTALLED}, situation) == wait
+    assert in_words(ask(waiting_for_cluster, name, {"w2": INSTALLED}, situation)) == wait
 
 
 def running(host, step):

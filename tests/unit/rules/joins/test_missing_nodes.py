@@ -12,7 +12,7 @@ from sealcluster.rules.joins.missing_nodes import (
     unexplained,
     with_rejoins_allowed,
 )
-from tables import table
+from tables import in_words, table
 from unit.core.situations import (
     ADOPTED,
     INSTALLED,
@@ -159,4 +159,4 @@ DATABASE = etcd("m3", database=EtcdDatabase(100 << 20))
     },
 )
 def test_a_host_is_left_alone_until_it_can_join(name, situation, wait):
-    assert missing_for_rejoin(*on(name, ABLE, situation)) == wait
+    assert in_words(missing_for_rejoin(*on(name, ABLE, situation))) == wait

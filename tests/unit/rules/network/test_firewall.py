@@ -14,7 +14,7 @@ from sealcluster.rules.network.firewall import (
     rules_digest,
     wait_before_claims,
 )
-from tables import table
+from tables import in_words, table
 from unit.core import views
 from unit.rules.installed import (
     BLANK,
@@ -63,7 +63,7 @@ HANDS_OFF = {"spec": {"env": {"manageFirewall": "false"}}}
 def test_whether_a_firewall_is_to_be_opened(host, situation, is_due, may_be_due):
     view = view_of(BASE, {"m2": host}, situation)
     [action] = after_opening(view, [views.action("bootstrap", host="m2")])
-    assert (action.waiting_for, may_be_opened(view, view.hosts["m2"])) == ("its firewall to open" if is_due else None, may_be_due)
+    assert in_words((action.waiting_for, may_be_opened(view, view.hosts["m2"]))) == ("its firewall to open" if is_due else None, may_be_due)
 
 
 BUILT_IN_FLANNEL, BUILT_IN_CILIUM = {"ref": "flannel:v0.28.11"}, {"ref": "cilium:v1.20.5"}
@@ -148,4 +148,4 @@ def test_whose_rules_follow_the_cluster(host, follows):
     },
 )
 def test_what_the_claims_of_new_hosts_wait_for(situation, wait):
-    assert wait_before_claims(view_of(BASE, situation)) == wait
+    assert in_words(wait_before_claims(view_of(BASE, situation))) == wait

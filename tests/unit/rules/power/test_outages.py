@@ -26,7 +26,7 @@ from sealcluster.rules.power.outages import (
     next_step,
     with_pods_back,
 )
-from tables import table
+from tables import in_words, table
 from unit.core.situations import (
     COMMAND_LINE,
     CONTROL_PLANE,
@@ -206,7 +206,7 @@ ENDED = during(Cause.CYCLE, OutageStep.ENDED, drains=True)
     },
 )
 def test_the_step_in_the_plan(situation, step):
-    assert step_of(situation) == step
+    assert in_words(step_of(situation)) == in_words(step)
 
 
 @table(

@@ -21,6 +21,7 @@ from sealcluster.rules.power.outages import Reading, next_step
 from sealcluster.rules.power.proof import system_in_outage
 from sealcluster.rules.power.requests import outage_for, reason_to_refuse
 from simulator.dead_hosts import with_bmcs
+from tables import in_words
 from unit.core.views import running_view
 
 UUID = "4c4c4544-0042-3510-8052-b4c04f333232"
@@ -76,7 +77,7 @@ def test_an_order_to_power_on_has_a_deadline():
 
 def test_a_cut_that_is_held_up_for_a_day_is_called_off():
     held = replace(CUT, drains=True)
-    assert step_of(replace(held, began=NOW - 86399)).wait == "its drain"
+    assert in_words(step_of(replace(held, began=NOW - 86399)).wait) == "its drain"
     assert step_of(replace(held, began=NOW - 86400)).kind is outages.CALL_OFF
 
 

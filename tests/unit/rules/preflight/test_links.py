@@ -8,7 +8,7 @@ from sealcluster.core.state.images import ImageRecord
 from sealcluster.core.state.kubeadm import InitRecord
 from sealcluster.rules.preflight.links import Demand, demands, is_new, servers
 from sealcluster.rules.preflight.reach import after_port_tests, seems_open
-from tables import table
+from tables import in_words, table
 from unit.core import views
 from unit.rules.installed import (
     API_DOWN,
@@ -169,4 +169,4 @@ def test_who_waits_for_the_port_of_the_api(finding, situation, of_server, of_wor
     view = replace(view, reach={link: OPEN for link in demands(view) if link != API} | ({API: finding} if finding else {}))
     actions = [views.action("any", host=name) for name in ("m1", "w1")]
     waiting = (*after_port_tests(view, actions), *after_port_tests(view, actions[1:], claims=True))
-    assert [action.waiting_for for action in waiting] == [of_server, of_worker, of_its_claim]
+    assert in_words([action.waiting_for for action in waiting]) == [of_server, of_worker, of_its_claim]

@@ -10,6 +10,7 @@ from sealcluster.core.network.reach import Circumstances, Finding, Link, Replies
 from sealcluster.rules import waits
 from sealcluster.rules.preflight.links import demands
 from sealcluster.rules.preflight.reach import after_port_tests, check_reach, judge
+from tables import in_words
 from unit.core.views import CLUSTER_ID, action, host, journal, running_view, spec, view
 
 API = Link("w1", "m1", "10.0.0.1", 6443)
@@ -126,7 +127,7 @@ def test_a_port_that_a_script_may_open_is_tested_again_after_it():
     here = replace(here, hosts={**here.hosts, "m1": replace(here.hosts["m1"], entry=entry)})
     here = with_findings(here, lambda link: link == API, is_certain=False, circumstances=Circumstances(awaits_scripts=True))
     assert wait_of(here, "w1", claims=True) is None
-    assert wait_of(here, "w1") == "the preparation of m1"
+    assert in_words(wait_of(here, "w1")) == "the preparation of m1"
     assert wait_of(replace(here, spec=spec(1, 1, images=[BUILT_IN])), "w1") == waits.PORT_TEST
 
 

@@ -165,5 +165,5 @@ def test_when_the_spec_is_in_force_again(situation, can):
     },
 )
 def test_a_rebuild_is_no_upgrade(situation, holds):
-    hold = Hold(f"images of {OLDER}", Problem(Reason.UPGRADE_NOT_SUPPORTED, Says(VERSION), remedy=Says(OLDER), cluster=True))
+    hold = Hold(Says(f"images of {OLDER}"), Problem(Reason.UPGRADE_NOT_SUPPORTED, Says(VERSION), remedy=Says(OLDER), cluster=True))
     assert hold_for_wrong_version(cluster(UPGRADE_WAITS, REBUILDING, situation)) == (hold if holds else None)

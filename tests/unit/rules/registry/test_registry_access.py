@@ -20,7 +20,7 @@ from sealcluster.rules.registry.registry_access import (
     wanted_texts,
 )
 from sealcluster.rules.registry.registry_tls import ACCESS_JOB, LABEL, accepted_keys, client_keys
-from tables import table
+from tables import in_words, table
 from unit.core import views
 from unit.core.situations import (
     ADOPTED,
@@ -183,7 +183,7 @@ def test_the_steps_of_the_changeover(situation, after, untested):
 def test_in_a_rotation_the_registries_go_first(situation, has_new_login, wait):
     view, w1 = on("w1", UPDATED, WITH_TLS, ROTATION, situation)
     former, new = accepted_keys(view)
-    assert (client_keys(view, w1), reason_to_wait_for_registry(view)) == (new if has_new_login else former, wait)
+    assert in_words((client_keys(view, w1), reason_to_wait_for_registry(view))) == (new if has_new_login else former, wait)
 
 
 NEW_PORT = spec(registry={"pullPort": 5999})
@@ -215,7 +215,7 @@ NEW_PORT = spec(registry={"pullPort": 5999})
 def test_whose_keys_other_work_waits_for(situation, for_access, for_port, for_reopening):
     view, w1 = on("w1", UPDATED, situation)
     found = [reason_to_await_access(view, w1), reason_to_await_port(view), reason_to_await_reopening(view)]
-    assert found == [name and f"the registry's keys on {name}" for name in (for_access, for_port, for_reopening)]
+    assert in_words(found) == [name and f"the registry's keys on {name}" for name in (for_access, for_port, for_reopening)]
 
 
 NO_CURL = facts("w1", lacks_curl=True)

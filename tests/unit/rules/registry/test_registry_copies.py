@@ -3,7 +3,7 @@
 from sealcluster.core.journal_steps import JOIN_JOB
 from sealcluster.core.network.pod_network import NetworkVerdict
 from sealcluster.rules.registry.registry_copies import reason_to_postpone_copy
-from tables import table
+from tables import in_words, table
 from unit.core.situations import COMMAND_LINE, NOT_CREATED, having, on, ran, snapshot, snapshots
 
 JUST_JOINED, HAS_SNAPSHOT = ran("m3", JOIN_JOB, ago=59), snapshots("m1", snapshot(1))
@@ -25,4 +25,4 @@ JUST_JOINED, HAS_SNAPSHOT = ran("m3", JOIN_JOB, ago=59), snapshots("m1", snapsho
     },
 )
 def test_what_a_copy_yields_to(situation, wait):
-    assert reason_to_postpone_copy(*on("m1", situation)) == wait
+    assert in_words(reason_to_postpone_copy(*on("m1", situation))) == wait

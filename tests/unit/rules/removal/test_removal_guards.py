@@ -15,7 +15,7 @@ from sealcluster.rules.removal.removal_guards import (
     reason_to_stay,
     replacement_guard,
 )
-from tables import table
+from tables import in_words, table
 from unit.core import views
 from unit.core.drain_situations import emptied, sick
 from unit.core.situations import (
@@ -80,7 +80,9 @@ BOTH_RENAMED = [removed("m1"), new_name("m4", "m1"), new_name("m5", "m2")]
     },
 )
 def test_a_healthy_member_stays_until_the_new_ones_have_joined(situation, awaited):
-    assert replacement_guard(*on("m2", sized(5, 1), removed("m2"), situation)) == (awaited and Guard(f"{awaited} to join", awaited))
+    assert in_words(replacement_guard(*on("m2", sized(5, 1), removed("m2"), situation))) == (
+        awaited and Guard(f"{awaited} to join", awaited)
+    )
 
 
 BUSY = under_way(views.action("rollout", host="m2"))
@@ -97,7 +99,7 @@ BUSY = under_way(views.action("rollout", host="m2"))
     },
 )
 def test_the_quorum_must_not_rest_on_an_unseen_member(situation, holds):
-    assert quorum_guard(*on("m3", situation)) == (Guard("the API server on m2", "m2") if holds else None)
+    assert in_words(quorum_guard(*on("m3", situation))) == (Guard("the API server on m2", "m2") if holds else None)
 
 
 def new_backends(view):
@@ -158,7 +160,7 @@ def new_entries(view):
     },
 )
 def test_a_registry_host_stays_until_another_one_serves_all_hosts(situation, guard):
-    assert clients_guard(*on("m3", INSTALLED, NO_BALANCERS, removed("m3"), FILLED, situation)) == guard
+    assert in_words(clients_guard(*on("m3", INSTALLED, NO_BALANCERS, removed("m3"), FILLED, situation))) == guard
 
 
 USES_M3 = facts("w1", kubelet_server="https://10.0.0.3:6443")

@@ -2,7 +2,7 @@
 
 from sealcluster.rules.records.inventory import current_entry, new_entry
 from sealcluster.rules.removal.removal_guards import replacement_guard
-from tables import table
+from tables import in_words, table
 from unit.core.drain_situations import begun, by_person, cordoned, cut_off, drained, fails_test, renamed, sick, untested
 from unit.core.situations import (
     INSTALLED,
@@ -75,7 +75,7 @@ PROMOTED = host_spec("w2", roles=["control-plane"])
 )
 def test_what_a_leaving_host_waits_for(name, changes, wait):
     guard = replacement_guard(*on(name, changes))
-    assert (guard and guard.wait) == wait
+    assert (in_words(guard and guard.wait)) == wait
 
 
 @table(

@@ -5,7 +5,7 @@ from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB, ROOTFS
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.waits import for_time
 from sealcluster.rules.repair import foreign_files as rules
-from tables import table
+from tables import in_words, table
 from unit.core import situations as s
 
 CONTAINERD, KUBELET, RUNC = "/usr/bin/containerd", "/usr/bin/kubelet", "/usr/bin/runc"
@@ -104,4 +104,4 @@ def action(stops=Stops.NOTHING, restarts=("kubelet",), **more):
 )
 def test_planned_work_waits_with_a_problem(planned, changes, is_held):
     plan = rules.with_holds(s.cluster(changes), PhasePlan((planned,)))
-    assert (plan.actions[0].waiting_for == "the image's own files on w1", len(plan.problems)) == (is_held, int(is_held))
+    assert (in_words(plan.actions[0].waiting_for) == "the image's own files on w1", len(plan.problems)) == (is_held, int(is_held))

@@ -6,7 +6,7 @@ from sealcluster.core.plan import Problem
 from sealcluster.core.repair.next_boot import NextBoot
 from sealcluster.core.repair.symptoms import Part, Symptom
 from sealcluster.rules.repair import treatment as rules
-from tables import table
+from tables import in_words, table
 from unit.core import situations as s
 from unit.core.situations import Says
 from unit.rules.repair.test_foreign_files import DOCKER, KUBELET, RUNC, replaced
@@ -96,7 +96,7 @@ def test_a_restart_comes_first(changes, expected):
     },
 )
 def test_a_request_allows_the_next_step(changes, expected):
-    assert step(restarted(), ASKED, changes) == expected
+    assert in_words(step(restarted(), ASKED, changes)) == expected
 
 
 @table(

@@ -108,7 +108,7 @@ EDITED = [drained("", "w2"), fails_on("w2")]
 def test_an_update_waits_for_the_moved_workloads(situation, kind, stops):
     view = cluster(GATED, situation)
     wait = reason_to_await_gates(view, views.action("rollout", host="w1", gated=True), ())
-    assert (wait and wait.awaited.kind, stop(view) is not None) == (kind, stops)
+    assert (wait and wait.kind, stop(view) is not None) == (kind, stops)
 
 
 @table(

@@ -10,7 +10,7 @@ from sealcluster.core.facts import Snapshot
 from sealcluster.core.network.pod_network import NetworkVerdict
 from sealcluster.core.repair.symptoms import Part, Symptom
 from sealcluster.rules.rollout.approval import closed_window, missing_approval, missing_restore, plan_digest, reason_to_await_network
-from tables import table
+from tables import in_words, table
 from unit.core.views import spec, view
 from unit.rules.installed import (
     BLANK,
@@ -130,4 +130,4 @@ NO_POD = {"pod_failure": "runc fails"}
     },
 )
 def test_a_rollout_stops_where_it_breaks_pods(situation, wait):
-    assert reason_to_await_network(view_of({"state": {"network_worked_before": plan_digest(view_of())}}, situation)) == wait
+    assert in_words(reason_to_await_network(view_of({"state": {"network_worked_before": plan_digest(view_of())}}, situation))) == wait

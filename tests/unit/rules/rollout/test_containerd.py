@@ -7,7 +7,7 @@ from sealcluster.core.images.image_content import ContainerdFacts, ContentFacts,
 from sealcluster.core.ops import TryContainerd
 from sealcluster.rules.repair.image_drift import CUT_OFF
 from sealcluster.rules.rollout.containerd import containerd_obstacles, reason_not_to_reboot, trial_job
-from tables import table
+from tables import in_words, table
 from unit.rules.installed import FOREIGN, OUTDATED, UNCONFIGURED, UNREACHABLE, ask, at, kubernetes, view_of
 
 BASE = {"images": (kubernetes(templates={"etc/config.toml.tmpl": 'root = "/data"'}),)}
@@ -75,7 +75,7 @@ def test_a_host_script_may_be_what_removes_a_package():
     },
 )
 def test_the_reboot_after_a_task(host, wait):
-    assert reason_not_to_reboot(view_of({"w1": host}).hosts["w1"]) == wait
+    assert in_words(reason_not_to_reboot(view_of({"w1": host}).hosts["w1"])) == wait
 
 
 OWN_FILES = containerd(customised=True)

@@ -3,7 +3,7 @@
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.ops import FILES_REFUSED, KUBELET_REFUSED
 from sealcluster.rules.rollout.refusals import has_refused, has_refused_predecessor, reason_to_await_kubelet_settings, settings_half_applied
-from tables import table
+from tables import in_words, table
 from unit.rules.installed import BLANK, FAILED, IN_MAINTENANCE, STARTED, UNCONFIGURED, UNREACHABLE, ask, failure, tried_settings, view_of
 
 REFUSES = tried_settings(state="failed", rc=KUBELET_REFUSED)
@@ -77,4 +77,4 @@ TO_ACCEPT = "to accept the kubelet settings that the cluster stores"
     },
 )
 def test_what_a_new_worker_waits_for(situation, wait):
-    assert reason_to_await_kubelet_settings(view_of(situation)) == wait
+    assert in_words(reason_to_await_kubelet_settings(view_of(situation))) == wait

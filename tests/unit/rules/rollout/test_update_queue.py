@@ -140,7 +140,7 @@ def queue(hosts, *changes):
 )
 def test_what_the_update_of_w1_waits_for(given, hosts, changes, answers, wait):
     given(answers)
-    assert {each.name: text for each, text in queue(hosts, changes).choose()}["w1"] == (wait and Says(wait))
+    assert {each.name: text for each, text in queue(hosts, changes).choose()}["w1"] == (wait and Says(str(wait)))
 
 
 @table(
@@ -228,7 +228,7 @@ OLD_CAS, SNAPSHOT = {"hosts_with_old_authorities": [SimpleNamespace(name="m2")]}
 )
 def test_what_a_control_plane_host_waits_for_apart_from_its_turn(given, name, changes, answers, wait):
     given(answers)
-    assert reason_not_to_update(*on(name, READY, changes)) == (wait and Says(wait))
+    assert reason_not_to_update(*on(name, READY, changes)) == (wait and Says(str(wait)))
 
 
 @table(

@@ -12,7 +12,7 @@ from sealcluster.rules.names import SERVICE_ACCOUNT_JOB
 from sealcluster.rules.records.generations import keys_digest
 from sealcluster.rules.registry.registry_access import PASSWORD_STAYS
 from sealcluster.rules.rotation import all_keys
-from tables import table
+from tables import in_words, table
 from unit.core.key_situations import ACCEPTED, FIRST, ROTATED, SECOND, SIGNING, everywhere, keys_on
 from unit.core.situations import (
     CONTROL_PLANE,
@@ -99,7 +99,7 @@ def test_which_api_servers_may_have_an_earlier_stage(situation, wait):
     },
 )
 def test_what_keeps_the_former_keys(situation, wait):
-    assert all_keys.reason_to_keep_former_keys(cluster(UNFINISHED, situation)) == wait
+    assert in_words(all_keys.reason_to_keep_former_keys(cluster(UNFINISHED, situation))) == in_words(wait)
 
 
 @table(
@@ -117,7 +117,7 @@ def test_what_keeps_the_former_keys(situation, wait):
     },
 )
 def test_what_the_end_waits_for(situation, wait):
-    assert all_keys.reason_not_to_finish(cluster(ROTATED, UNFINISHED, situation)) == wait
+    assert in_words(all_keys.reason_not_to_finish(cluster(ROTATED, UNFINISHED, situation))) == wait
 
 
 @table(

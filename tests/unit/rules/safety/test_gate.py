@@ -16,7 +16,7 @@ from sealcluster.core.state.power import Cause, Outage, OutageStep
 from sealcluster.core.state.repair import Treatment
 from sealcluster.rules import waits
 from sealcluster.rules.safety.gate import Gate
-from tables import table
+from tables import in_words, table
 from unit.core.situations import INSIDE, RECORDS_IN_DOUBT, RESTORING, cluster, facts, having, in_maintenance, record
 from unit.core.views import running_view
 
@@ -80,7 +80,7 @@ def test_work_for_a_host_in_maintenance_alone_is_postponed_with_its_problems():
 def test_work_for_the_cluster_names_the_maintenance_that_it_waits_for():
     behind = replace(WORK, host="m1", waiting_for=waits.certificates("m2"))
     plan = admitted(BUSY[Activity.MAINTENANCE](), CLUSTER_WORK, WORK, behind)
-    assert [action.waiting_for for action in plan.actions] == ["the maintenance of m2 to end"] * 2
+    assert in_words([action.waiting_for for action in plan.actions]) == ["the maintenance of m2 to end"] * 2
     assert [problem.message for problem in plan.problems] == ["working cannot finish while m2 is in maintenance"]
 
 
@@ -108,7 +108,7 @@ def test_a_restore_gets_the_hosts_in_maintenance_too():
 )
 def test_a_missing_input_holds_back_only_what_needs_it(lack, missing, wait):
     view = replace(running_view(), **lack)
-    assert admitted(view, HOST_WORK).actions[0].waiting_for == wait
+    assert in_words(admitted(view, HOST_WORK).actions[0].waiting_for) == wait
     assert admitted(view, HOST_WORK.without(missing)).actions == (WORK,)
 
 
