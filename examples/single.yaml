@@ -21,4 +21,3 @@ spec:
       featureGates: {KubeletInUserNamespace: true}
     kubeProxy:
       conntrack: {maxPerCore: 0, min: 0, tcpEstablishedTimeout: 0s, tcpCloseWaitTimeout: 0s}
-  deletionPolicy: Reset

@@ -39,7 +39,10 @@ def test_the_operator_stays_below_250_mib_with_500_mb_in_etcd(managed, fault):
         return any(copy["size"] >= MEGABYTES * 1_000_000 for copy in here.get()["status"].get("backupCopies", ()))
 
     def printed_command():
-        return re.search(r"kubectl (annotate \S+ \S+ \S+@backup-\S+ -n \S+ --overwrite)", here.condition("Stalled").get("message", ""))
+        return re.search(
+            r"kubectl (annotate \S+ \S+ \S+@backup-\S+ -n \S+ --overwrite --field-manager=\w+)",
+            here.condition("Stalled").get("message", ""),
+        )
 
     here.apply(here.site.document(["m1"], ["m2"]))
     here.ready(seconds=400)

@@ -30,6 +30,8 @@ _COMMANDS = {
     TAKE_OVER_ANNOTATION: "take-over {name}",
 }
 """The command that stands for an annotation where no operator reads one."""
+_OPTIONS = "--overwrite --field-manager=sealcluster"
+"""The options of `kubectl annotate`. Each apply of Flux removes the fields of all managers whose name begins with kubectl."""
 
 
 class Offer(str):
@@ -104,7 +106,7 @@ def loss_command(view: ClusterView, lost: str) -> str:
     """Return how a person acknowledges lost hosts. `lost` is HOST=MACHINE-ID with commas."""
     if not view.by_operator:
         return request_command(view, ACKNOWLEDGE_LOST_ANNOTATION, lost)
-    return f"kubectl annotate sealcluster {view.name} {ACKNOWLEDGE_LOST_ANNOTATION}={lost} -n {view.namespace} --overwrite"
+    return f"kubectl annotate sealcluster {view.name} {ACKNOWLEDGE_LOST_ANNOTATION}={lost} -n {view.namespace} {_OPTIONS}"
 
 
 def removal_commands(view: ClusterView, host: str, lost: str) -> str:
@@ -121,7 +123,7 @@ def removal_commands(view: ClusterView, host: str, lost: str) -> str:
 
 def annotate_command(name: str, namespace: str, annotation: str, value: str) -> str:
     """Return how a person sets an annotation of this SealCluster."""
-    return f"kubectl annotate sealcluster {name} -n {namespace} --overwrite {annotation}={value}"
+    return f"kubectl annotate sealcluster {name} -n {namespace} {_OPTIONS} {annotation}={value}"
 
 
 def _annotate(view: ClusterView, annotation: str, value: str) -> str:

@@ -98,7 +98,7 @@ def an_operator_rebuilds(readme, here, limit):
 
     def printed():
         message = here.condition("Stalled", NAME).get("message", "")
-        return re.search(r"kubectl (annotate \S+ \S+ \S+@backup-\S+ -n \S+ --overwrite)", message)
+        return re.search(r"kubectl (annotate \S+ \S+ \S+@backup-\S+ -n \S+ --overwrite --field-manager=\w+)", message)
 
     with readme.without_control_plane("operator", limit):
         here.kubectl(*shlex.split(here.told("the command", printed, 180, NAME)[1]))

@@ -13,7 +13,7 @@ MEMBERS, WORKERS = ["m1", "m2", "m3"], ["m4", "m5"]
 def printed_command(here, name):
     def look():
         messages = "\n".join(each["message"] for each in here.get()["status"]["conditions"])
-        return re.search(rf"join again: kubectl (annotate \S+ \S+ \S+={name}=\S+ -n \S+ --overwrite)", messages)
+        return re.search(rf"join again: kubectl (annotate \S+ \S+ \S+={name}=\S+ -n \S+ --overwrite --field-manager=\w+)", messages)
 
     return shlex.split(here.told(f"the command for {name}", look, 400)[1])
 

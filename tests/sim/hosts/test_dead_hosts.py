@@ -84,7 +84,7 @@ def test_the_status_names_what_is_held_up_and_its_command_frees_it_until_the_hos
         assert problem.message.endswith(
             "it holds up the pods default/db-0, and the volumes of default/data-db-0; only it has the data of default/logs"
         )
-        assert f"--overwrite {POWER_ANNOTATION}=is-off:w1;" in problem.remedy
+        assert f" {POWER_ANNOTATION}=is-off:w1;" in problem.remedy
         await asyncio.sleep(900)
         assert held_by(api, "w1", POD), "nothing goes before a person says so"
 

@@ -29,7 +29,7 @@ async def asked(sim):
     """Wait until the status names the restore that a person has to ask for."""
     report = await sim.until(lambda r: r.conditions[C.RECONCILING].reason == "AwaitingRestore")
     message = report.conditions[C.READY].message
-    (snapshot,) = re.findall(rf"--overwrite {RESTORE_ANNOTATION}=([^\s;]+)", message)
+    (snapshot,) = re.findall(rf" {RESTORE_ANNOTATION}=([^\s;]+)", message)
     return snapshot, message
 
 

@@ -71,7 +71,9 @@ def test_an_upgrade_begins_after_its_approval_and_a_changed_one_needs_a_new_one(
         sim.submit(upgraded(cluster(*HOSTS, rollout={"approval": "Manual"})))
         report = await sim.until(lambda r: r.conditions[C.RECONCILING].reason == "AwaitingApproval")
         command = report.conditions[C.RECONCILING].message
-        (digest,) = re.findall(rf"kubectl annotate sealcluster demo -n default --overwrite {APPROVE_ANNOTATION}=(\w+)", command)
+        (digest,) = re.findall(
+            rf"kubectl annotate sealcluster demo -n default --overwrite --field-manager=sealcluster {APPROVE_ANNOTATION}=(\w+)", command
+        )
         assert {a.host for a in report.plans["rollout"].actions} == set(HOSTS), "people see what they approve"
         assert rollout(report) == (digest, 0, len(HOSTS))
         sim.work()

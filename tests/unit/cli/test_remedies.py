@@ -84,7 +84,7 @@ def test_each_request_is_a_command_that_exists_or_an_annotation(annotation):
     assert (program, name) == ("sealcluster", "c")
     assert {word for word in rest if word.startswith("-")} <= options_of(command)
     outside = request_command(seen_by(ManagedBy.OUTSIDE_OPERATOR), annotation, "m1/7@again")
-    assert outside == f"kubectl annotate sealcluster c -n ns --overwrite {annotation}=m1/7@again"
+    assert outside == f"kubectl annotate sealcluster c -n ns --overwrite --field-manager=sealcluster {annotation}=m1/7@again"
 
 
 def test_a_self_managed_cluster_is_taken_back_for_a_restore():

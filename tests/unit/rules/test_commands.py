@@ -8,8 +8,8 @@ from unit.core import views
 from unit.rules.installed import view_of
 
 CLI, OUTSIDE, INSIDE = ManagedBy.COMMAND_LINE, ManagedBy.OUTSIDE_OPERATOR, ManagedBy.OWN_OPERATOR
-ANNOTATE = "kubectl annotate sealcluster c -n ns --overwrite sealcluster.io"
-LOSS = "kubectl annotate sealcluster c sealcluster.io/acknowledge-lost=w1=id -n ns --overwrite"
+ANNOTATE = "kubectl annotate sealcluster c -n ns --overwrite --field-manager=sealcluster sealcluster.io"
+LOSS = "kubectl annotate sealcluster c sealcluster.io/acknowledge-lost=w1=id -n ns --overwrite --field-manager=sealcluster"
 
 
 @table(

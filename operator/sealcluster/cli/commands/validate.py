@@ -15,6 +15,7 @@ from sealcluster.api.removals import removal_approval
 from sealcluster.cli.context import emit
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.built_in_versions import version_errors
+from sealcluster.cli.input.forced_syncs import forced_resets
 from sealcluster.cli.input.manifests import check_api_server_files, check_cas, warn_of_spec
 from sealcluster.cli.input.pod_network import is_built_in_root
 from sealcluster.cli.input.repository import Problem, Repository
@@ -66,6 +67,8 @@ def validate(
         print_message(f"warning: {path} {what}, so the result is not checked", f"{command} | sealcluster validate -f -")
     repository.require_clusters(files)
     _check_clusters(repository)
+    for warning in forced_resets(repository):
+        print_message(f"warning: {warning}")
     is_allowed = {
         "LargeRemoval": allow_removals,
         "Rollback": allow_rollback,

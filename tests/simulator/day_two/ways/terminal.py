@@ -138,7 +138,8 @@ def _kubectl(admin: Administrator, words: list[str]) -> None:
         assert removed["name"] == test["value"], "the test in the patch fails"
         admin.apply()
         return
-    pairs = [word for word in words[4:] if word not in ("-n", "default", "--overwrite")]
+    assert "--field-manager=sealcluster" in words, "Flux would remove the annotation"
+    pairs = [word for word in words[4:] if word not in ("-n", "default", "--overwrite", "--field-manager=sealcluster")]
     assert all("=" in pair for pair in pairs), f"kubectl cannot read {pairs}"
     asked = dict(pair.split("=", 1) for pair in pairs)
     assert "--overwrite" in words or asked.keys().isdisjoint(admin.manager.annotations), "kubectl needs --overwrite"

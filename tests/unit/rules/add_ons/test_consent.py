@@ -116,7 +116,9 @@ def test_a_loss_needs_its_own_acknowledgement(situation, waits):
 
 
 def test_the_refusal_of_a_loss_has_the_command_that_accepts_it():
-    command = f"kubectl annotate sealcluster c -n ns --overwrite sealcluster.io/acknowledge-data=add-on/shop@{DIGEST}"
+    command = (
+        f"kubectl annotate sealcluster c -n ns --overwrite --field-manager=sealcluster sealcluster.io/acknowledge-data=add-on/shop@{DIGEST}"
+    )
     message = "changing the add-on shop would cost data: a PVC goes"
     assert refused({"losses": LOSS}) == [(message, f"undo the edit, or save the data and go on: {command}")]
 

@@ -28,7 +28,7 @@ from unit.rules.power.bmcs import REPAIRS, WITH_BMCS, checked, dead, during
 
 
 def command(verb):
-    return f"kubectl annotate sealcluster c -n ns --overwrite sealcluster.io/power={verb}:w1"
+    return f"kubectl annotate sealcluster c -n ns --overwrite --field-manager=sealcluster sealcluster.io/power={verb}:w1"
 
 
 POWER_ON = f"to power it on: {command('on')}"
