@@ -25,7 +25,7 @@ from sealcluster.core.facts import Snapshot
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ports import Contents, Database, Opened
 from sealcluster.core.view import ClusterView
-from sealcluster.engine.etcd.backup_copies import require_cluster
+from sealcluster.engine.etcd.backup_copies import require_cluster, with_own_keys
 from sealcluster.phases.backups import records_of_backup
 from sealcluster.pki.backup_signature import public_key, sign
 from sealcluster.rules.etcd.backup_copies import DIRECTORY, usable_copies
@@ -110,6 +110,7 @@ async def write(context: Context, subject: Subject, target: Target, began: float
     with context.spinner(f"writing {target.file}"):
         async with context.environment.connect(context.common.root, subject.settings) as connections:
             port = connections.ports(subject.records).hosts.host(await resolve(host.spec))
+            records = await with_own_keys(records, view.spec, port)
             async with port.read_snapshot(snapshot.number, view.state.cluster_id) as database:
                 members = backup_content.members(records, snapshot, Contents(database.size, database.sha256), sign)
                 async with aclosing(context.environment.encrypt_backup(members, database, snapshot.time, target.recipients)) as blocks:

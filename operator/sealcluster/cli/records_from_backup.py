@@ -18,7 +18,7 @@ from sealcluster.cli.output.columns import columns
 from sealcluster.cli.state import cluster_lock, lost_control_plane, private_files
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TerminalError, invalid_spec
-from sealcluster.core.etcd.backup_content import SNAPSHOT
+from sealcluster.core.etcd.backup_content import SNAPSHOT, own_keys_digest
 from sealcluster.core.ports import Opened
 from sealcluster.core.ports import Records as BackupRecords
 from sealcluster.kube.pivot import Handover, Parcel
@@ -67,6 +67,7 @@ def to_directory(context: Context, cluster: SealCluster, backup: Opened, databas
     if database is not None:
         wanted = as_in_snapshot(wanted, cluster.spec, backup.manifest.version)
         wanted = wanted.without_control_plane(backup.manifest.files[SNAPSHOT].sha256)
+        wanted = replace(wanted, restore=replace(wanted.restore, own_keys=own_keys_digest(backup.manifest)))
     records = Records(context.common.root, str(cluster.metadata.name))
     management, run = records.management, context.environment.run
     state, _ = run(management.load_state())
@@ -82,6 +83,7 @@ def to_directory(context: Context, cluster: SealCluster, backup: Opened, databas
             run(management.create_pki(found.pki))
         if database is not None:
             lost_control_plane.keep(records.directory, wanted.rebuild, database)
+            lost_control_plane.keep_keys(records.directory, wanted.restore.own_keys, found.own_keys)
         if state is None:
             run(management.save_state(wanted, ""))
         if found.kubeconfig:

@@ -410,6 +410,7 @@ class Executor:
         observer = self._observer
         cluster_id = self._state_store.state.cluster_id
         target = await observer.backup_store.target(observer.in_force, cluster_id)
+        records = await backup_copies.with_own_keys(records, observer.in_force.spec, observer.port(host))
         async with observer.port(host).read_snapshot(snapshot.number, cluster_id) as database:
             await self._backups.save(target, records, snapshot, database)
         await observer.observe_backups()
@@ -437,6 +438,16 @@ class Executor:
         return await backup_copies.open_any(self._observer, self._state_store, backup_id, database)
 
     # --- rebuilds ------------------------------------------------------------------------------------------------
+    async def keys_in_backup(self) -> str:
+        """Return the user's own encryption keys in the backup from which the control plane is rebuilt; empty if it has none."""
+        restore = self._state_store.state.restore
+        if not restore.own_keys:
+            return ""
+        if restore.backup:
+            return (await self.open_backup(restore.backup, None)).records.own_keys
+        async with self._observer.ports.images.open_part(restore.own_keys) as kept:  # by `recover`, beside the snapshot
+            return kept.read_text()
+
     async def send_backup(self, host: str, backup: str, digest: str, progress: Progress | None = None) -> None:
         """Send the snapshot of etcd in a backup to the host on which a lost control plane is rebuilt.
 

@@ -116,6 +116,9 @@ class Executor(Protocol):
         A damaged or forged copy is recorded as refused, and the next one is tried. Raises TransientError if none serves.
         """
 
+    async def keys_in_backup(self) -> str:
+        """Return the user's own encryption keys in the backup from which the control plane is rebuilt; empty if it has none."""
+
     async def send_backup(self, host: str, backup: str, digest: str, progress: Progress | None = None) -> None:
         """Send a host's store the snapshot with this digest, out of the cluster's own backup with this ID."""
 

@@ -14,7 +14,7 @@ from sealcluster.core import paths
 from sealcluster.core.errors import TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import INIT_JOB, RESET_JOB
-from sealcluster.core.ops import Job, KubeadmInit, KubeadmReset
+from sealcluster.core.ops import File, Job, KubeadmInit, KubeadmReset
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.safety.activities import Activity
 from sealcluster.core.safety.permits import CLUSTER_WORK, Input, Permit
@@ -26,10 +26,12 @@ from sealcluster.phases.base import Context, Phase
 from sealcluster.render.kubeadm.documents import patches_directory, render_creation
 from sealcluster.rules import waits
 from sealcluster.rules.etcd.rebuild import confirmed_backup, has_lost_its_backup
+from sealcluster.rules.etcd.unsaved import saving_first
 from sealcluster.rules.etcd.versions import image_of_new_member
 from sealcluster.rules.hosts.bootstrap import bootstrapped
 from sealcluster.rules.joins.init_control_plane import init_digest, rootfs_digests, static_files
 from sealcluster.rules.keys.certificates import certificates_ready
+from sealcluster.rules.keys.encryption import own_key_file, own_key_files
 from sealcluster.rules.kubeadm.dns_patch import dns_patch_for_init
 from sealcluster.rules.kubeadm.kubeadm_inputs import api_server_files, cluster_inputs
 from sealcluster.rules.kubeadm.kubelet_settings import kubelet_patches, patched_node_inputs
@@ -160,8 +162,10 @@ class InitControlPlane(Phase):
         elif not is_running:
             await self._record_changed_spec(context, view)
         snapshot_digest = view.state.rebuild  # empty for a new cluster
+        own_keys: tuple[File, ...] = ()
         if snapshot_digest and not is_running:
             await _send_snapshot(context, view.state, host)
+            own_keys = await _own_keys(context, view, host)
         inputs = cluster_inputs(view)
         etcd_image = image_of_new_member(view, host)
         node = patched_node_inputs(view, host, patches_etcd=bool(etcd_image))
@@ -171,7 +175,7 @@ class InitControlPlane(Phase):
         config = render_creation(inputs, node).encode()
         op = KubeadmInit(
             config,
-            (*static_files(view, host), *api_server_files(view), *dns_patch),
+            (*static_files(view, host), *own_keys, *api_server_files(view), *dns_patch),
             paths.cluster_dir(view.name),
             hardened=view.state.hardened,
             snapshot=snapshot_digest,
@@ -244,6 +248,15 @@ async def _send_snapshot(context: Context, state: StateRecord, host: HostView) -
         await context.executor.send_backup(host.name, state.restore.backup, state.rebuild, context.progress)
 
 
+async def _own_keys(context: Context, view: ClusterView, host: HostView) -> tuple[File, ...]:
+    """Return the files with the user's own keys, without which no API server can read the Secrets in the snapshot."""
+    path = own_key_file(view.spec, view.state)
+    if not path:
+        return ()
+    on_host = await context.executor.read_files(host.name, [path])
+    return own_key_files(path, await context.executor.keys_in_backup(), on_host.get(path, ""))
+
+
 def _attempt_digest(view: ClusterView) -> str:
     """Return the digest of the attempt that is on record."""
     return init_digest(view.state.cluster_id, view.state.init.attempt)
@@ -263,7 +276,7 @@ def _existing_cluster(view: ClusterView) -> Problem | None:
     """Return a problem if a host shows that the cluster exists, although the state record says that it does not."""
     for host in view.hosts.values():
         if view.belongs_to_lost_control_plane(host):
-            return _not_lost_problem(host)
+            return _not_lost_problem(view, host)
     return unrecorded_cluster_problem(view)
 
 
@@ -288,14 +301,14 @@ def _resolver_problems(view: ClusterView) -> tuple[Problem, ...]:
     )
 
 
-def _not_lost_problem(host: HostView) -> Problem:
+def _not_lost_problem(view: ClusterView, host: HostView) -> Problem:
     """Return the problem of a host that was declared lost for a rebuild, but still belongs to the old control plane."""
     return Problem(
         Reason.RESTORE_FAILED,
         f"building the control plane again from a backup: {host.name} still belongs to the old one, and its etcd may go on with the old data",
         host.name,
         InitControlPlane.name,
-        "if only the records were lost, use `sealcluster recover` without --rebuild; otherwise reinstall this host first",
+        f"if only the records were lost, use `sealcluster recover` without --rebuild; if not, {saving_first(view, [host])}reinstall this host",
         cluster=True,
     )
 

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
-from sealcluster.core.etcd.backup_content import SNAPSHOT
+from sealcluster.core.etcd.backup_content import SNAPSHOT, own_keys_digest
 from sealcluster.core.images.resolved import version_numbers
 from sealcluster.core.journal_steps import INIT_JOB
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
@@ -124,7 +124,7 @@ def _with_backup(view: ClusterView, state: StateRecord, backup: str, manifest: M
     restore = replace(state.restore, backup=backup, snapshot_time=taken, pending=tuple(dict.fromkeys(pending)))
     # As after a restore, the applications that came after the snapshot are installed again.
     guests = {name: guest for name, guest in state.guests.items() if guest.time <= taken}
-    begun = replace(state, restore=restore, guests=guests)
+    begun = replace(state, restore=replace(restore, own_keys=own_keys_digest(manifest)), guests=guests)
     if version_numbers(manifest.version) > version_numbers(state.version):  # an upgrade had begun, and no older API server may read it
         return replace(begun, version=manifest.version, ran=RanRecord())
     return begun

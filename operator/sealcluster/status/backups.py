@@ -10,7 +10,6 @@ from sealcluster.rules.etcd.backup_copies import DIRECTORY, FIELD, Copy, keeps_c
 from sealcluster.rules.etcd.backup_places import can_hold, has_failed_copy, holders, host_of_directory, missing_copies
 from sealcluster.rules.etcd.newest_backup import utc
 from sealcluster.rules.etcd.snapshots import has_healthy_member, is_before_first_snapshot
-from sealcluster.rules.keys.encryption import key_file_outside_backups
 from sealcluster.rules.names import BACKUPS
 from sealcluster.status.conditions import moment, shorten, timestamp
 
@@ -28,9 +27,7 @@ def surviving_copies(view: ClusterView) -> tuple[Copy, ...]:
 
 
 def backup_copies(view: ClusterView) -> tuple[BackupCopyStatus, ...] | None:
-    """Return the newest of them for the status. Without the keys that encrypt etcd's content, they do not count as backups."""
-    if key_file_outside_backups(view):
-        return None
+    """Return the newest of them for the status."""
     shown = tuple(
         BackupCopyStatus(
             name=copy.id,
@@ -66,8 +63,6 @@ def backup_warnings(view: ClusterView) -> Iterator[str]:
     is_running = any(map(has_healthy_member, view.joined_control_plane)) and not view.deleting and view.pki is not None
     if not is_running:
         return
-    if file := key_file_outside_backups(view):
-        yield f"no copy of etcd is a whole backup: none has the keys that encrypt its Secrets; keep {file} outside the cluster"
     if not _may_have_backup(view):
         if why := _why_none(view):
             yield f"{NO_BACKUP}: {why}"

@@ -13,7 +13,7 @@ from simulator.fake_management import FakeManagement
 
 READS = {
     *("missing", "pieces", "read_part", "inspect", "read_files", "render", "refresh", "look_again", "systems", "confirm_spec"),
-    *("open_backup", "sign_of_former_hosts"),
+    *("open_backup", "keys_in_backup", "sign_of_former_hosts"),
 }
 FENCED_BY_THE_RECEIVER = {"run", "fence_and_observe", "update_state", "save_copy"}
 """Hosts refuse an older fencing number, the state record an older version, and the state directory has a lock."""

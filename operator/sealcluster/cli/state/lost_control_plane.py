@@ -27,6 +27,12 @@ def keep(directory: Path, digest: str, database: Path) -> None:
     private_files.sync_folder(file.parent)
 
 
+def keep_keys(directory: Path, digest: str, text: str) -> None:
+    """Stores the user's own encryption keys beside the snapshot, if the backup has some. `open_part` finds both by their digests."""
+    if text:
+        private_files.write(snapshot_file(directory, digest), text.encode())
+
+
 def forget(directory: Path) -> None:
     """Deletes the snapshot, once the control plane runs again."""
     if (directory / FOLDER).is_dir():

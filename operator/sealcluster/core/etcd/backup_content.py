@@ -21,6 +21,7 @@ CLUSTER = "sealcluster.json"
 STATE = "state.json"
 KUBECONFIG = "kubeconfig"
 SNAPSHOT = "etcd.db"
+OWN_KEYS = "own-encryption.yaml"
 SIGNATURE = "signature.json"
 PKI_FOLDER = "pki/"
 AUTHORITIES = ("ca", "etcd", "proxy")
@@ -51,6 +52,8 @@ def members(records: Records, snapshot: Snapshot, database: Contents, sign: Call
     files |= {PKI_FOLDER + name: text.encode() for name, text in pki_files(records.pki).items()}
     if records.kubeconfig:
         files[KUBECONFIG] = records.kubeconfig.encode()
+    if records.own_keys:
+        files[OWN_KEYS] = records.own_keys.encode()
     found = {name: contents(data) for name, data in files.items()} | {SNAPSHOT: database}
     manifest = Manifest(records.name, records.state.cluster_id, snapshot.time, snapshot.revision, snapshot.version, found)
     if sign is not None:
@@ -99,12 +102,17 @@ def read_records(manifest: Manifest, files: Mapping[str, bytes]) -> Records:
     try:
         cluster, state = json.loads(files[CLUSTER]), StateRecord.loads(files[STATE].decode())
         pki = pki_of({name.removeprefix(PKI_FOLDER): data.decode() for name, data in files.items() if name.startswith(PKI_FOLDER)})
-        records = Records(cluster, state, pki, files.get(KUBECONFIG, b"").decode())
+        records = Records(cluster, state, pki, files.get(KUBECONFIG, b"").decode(), own_keys=files.get(OWN_KEYS, b"").decode())
         if (records.name, state.cluster_id) != (manifest.cluster, manifest.cluster_id):
             raise ValueError("its members are of different clusters")
     except (KeyError, TypeError, json.JSONDecodeError, UnicodeDecodeError, RecursionError) as error:
         raise ValueError(f"its records are invalid: {type(error).__name__}") from error
     return records
+
+
+def own_keys_digest(manifest: Manifest) -> str:
+    """Return the digest of the user's own encryption keys in this backup; empty if it has none."""
+    return manifest.files[OWN_KEYS].sha256 if OWN_KEYS in manifest.files else ""
 
 
 def pki_files(pki: PKI) -> dict[str, str]:

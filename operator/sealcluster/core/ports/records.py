@@ -110,6 +110,8 @@ class Records:
     kubeconfig: str = field(default="", repr=False)
     series: int = 0
     """`Backup.series` of the backup that is to hold them."""
+    own_keys: str = field(default="", repr=False)
+    """The user's own EncryptionConfiguration, if the API server has one. Only the hosts and the backups hold it."""
 
     @property
     def name(self) -> str:

@@ -92,3 +92,5 @@ class RestoreRecord(Record):
     """What is still as in the snapshot: values of `Pending`."""
     backup: StoredIfSet[str] = ""
     """For a rebuild from one of the cluster's own backups: the ID of that backup."""
+    own_keys: StoredIfSet[str] = ""
+    """For a rebuild: the digest of the user's own EncryptionConfiguration, if the backup has one."""

@@ -7,17 +7,19 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from sealcluster.api import SealClusterSpec
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.etcd.backup_content import BadBackup, object_name
 from sealcluster.core.facts import Backup, Snapshot
-from sealcluster.core.ports import BackupFolder, Opened, Records
+from sealcluster.core.ports import BackupFolder, HostPort, Opened, Records
 from sealcluster.core.state import StateRecord
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.records.state_store import StateStore
 from sealcluster.pki.backup_key import backup_keys
 from sealcluster.rules.etcd.backup_copies import DIRECTORY, Copy, usable_copies
 from sealcluster.rules.etcd.backup_places import size_mib
+from sealcluster.rules.keys.encryption import own_key_file
 from sealcluster.rules.records.generations import keys_digest
 
 log = logging.getLogger("sealcluster.engine")
@@ -33,11 +35,20 @@ def folder_of(observer: Observer) -> BackupFolder:
     return folder
 
 
+async def with_own_keys(records: Records, spec: SealClusterSpec, source: HostPort) -> Records:
+    """Return the records with the user's own encryption keys from the snapshot's host. Without that file, a snapshot is still worth saving."""
+    path = own_key_file(spec, records.state)
+    if not path:
+        return records
+    return replace(records, own_keys=(await source.read_files([path], records.state.cluster_id)).get(path, ""))
+
+
 async def save(observer: Observer, place: str, source: str, snapshot: Snapshot, records: Records, reserve_mib: int) -> None:
     """Stream the snapshot from its host through the encryption to this place."""
     backup = Backup(object_name(snapshot, records.series), snapshot.time, snapshot.revision, snapshot.version, 0, 0.0)
     copy = Copy(place, replace(backup, key_id=backup_keys(records.pki)[0].id, keys=keys_digest(records.pki)))
     file, size = copy.backup.file, size_mib(snapshot)
+    records = await with_own_keys(records, observer.in_force.spec, observer.port(source))
     async with (
         observer.port(source).read_snapshot(snapshot.number, observer.state.cluster_id) as database,
         observer.ports.backups.sealed(records, snapshot, database) as blocks,

@@ -172,10 +172,6 @@ class ForeignCluster:
         else:
             warning = "there is no controlPlaneEndpoint, so kubeadm joins no second control-plane host"
             yield report_line("endpoint", warning, "a conversion adds it", level=WARNING)
-        if "encryption-provider-config" in StaticPod.read(self.first.manifests, "kube-apiserver").flags:
-            warning = "Secrets are encrypted with keys that SealCluster's backups do not have"
-            remedy = "keep a copy of the file in --encryption-provider-config"
-            yield report_line("encryption", warning, remedy, level=WARNING)
 
     def _check_subnets(self, network: Mapping[str, Any]) -> Iterator[Check]:
         """Check that the networks of pods and Services use IPv4 and contain the address of no Node."""

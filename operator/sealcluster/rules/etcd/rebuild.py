@@ -29,7 +29,6 @@ from sealcluster.rules.etcd.newest_backup import from_s3, is_newer, utc
 from sealcluster.rules.etcd.unsaved import saving_first
 from sealcluster.rules.hosts.ownership import replaced
 from sealcluster.rules.joins.init_control_plane import init_digest
-from sealcluster.rules.keys.encryption import key_file_outside_backups
 from sealcluster.rules.names import running_job
 from sealcluster.rules.removal.host_removal import new_host_key
 
@@ -114,7 +113,8 @@ def has_lost_its_backup(view: ClusterView) -> bool:
         return False
     host = view.init_host
     is_delivered = host is not None and host.facts is not None and view.state.rebuild in host.facts.parts
-    return not is_delivered and all(copy.id != backup for copy in usable_copies(view))
+    is_needed = not is_delivered or bool(view.state.restore.own_keys)  # each attempt reads those again
+    return is_needed and all(copy.id != backup for copy in usable_copies(view))
 
 
 def lost_backup_problem(view: ClusterView, phase: str) -> Problem:
@@ -207,8 +207,7 @@ def _way_without_images(view: ClusterView) -> str:
     copy = _offered_copy(view)
     if copy is None:
         return way
-    keys = f", but not {file}" if (file := key_file_outside_backups(view)) else ""
-    return f"{way}; this writes the snapshot of {utc(copy.backup.time)} and the CAs{keys} to a file that age opens: {backup_command(view)}"
+    return f"{way}; this writes the snapshot of {utc(copy.backup.time)} and the keys to a file that age opens: {backup_command(view)}"
 
 
 def _offered_copy(view: ClusterView) -> Copy | None:

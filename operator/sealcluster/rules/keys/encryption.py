@@ -4,7 +4,7 @@ import re
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.api.conditions import Reason
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images.resolved import version_numbers
 from sealcluster.core.ops import File
@@ -43,29 +43,39 @@ def encryption_files_to_rewrite(view: ClusterView, host: HostView) -> tuple[File
     return tuple(file for file in encryption_files(view) if observed.actual != digest_of(file))
 
 
-def foreign_key_file(spec: SealClusterSpec, state: StateRecord) -> str:
-    """Return the path on the hosts of the keys with which an adopted cluster encrypts its Secrets; empty if none."""
-    if not state.adopted:
-        return ""
+def own_key_file(spec: SealClusterSpec, state: StateRecord) -> str:
+    """Return the path on the hosts of the user's own keys with which the API server encrypts Secrets; empty if there are none."""
     path_in_pod = str(spec.kubeadm.api_server_flags.get("encryption-provider-config", ""))
-    if not path_in_pod:
+    if not path_in_pod or (path_in_pod == ENCRYPTION_PATH and state.hardened):
         return ""
     api_server = component(spec.kubeadm.cluster, "kube-apiserver")
     volumes = {str(volume.get("mountPath")): volume for volume in extra_volumes(api_server)}
     return StaticPod({}, volumes, {}).on_host(path_in_pod)
 
 
-def key_file_outside_backups(view: ClusterView) -> str:
-    """Return the API server's file of encryption keys if no backup has it, because it is the user's own. Else empty."""
-    path = str(view.spec.kubeadm.api_server_flags.get("encryption-provider-config", ""))
-    is_ours = path == ENCRYPTION_PATH and view.state.hardened
-    return "" if is_ours else foreign_key_file(view.spec, view.state) or path
+def foreign_key_file(spec: SealClusterSpec, state: StateRecord) -> str:
+    """Return the same for an adopted cluster, and nothing for another one."""
+    return own_key_file(spec, state) if state.adopted else ""
+
+
+def own_key_files(path: str, in_backup: str, on_host: str) -> tuple[File, ...]:
+    """Return the files that give a rebuilt control plane the user's own keys. Raises TransientError if nothing has them.
+
+    Only those of the backup are sure to read its Secrets, so other ones on the host are set aside.
+    """
+    if not in_backup and not on_host:
+        text = f"rebuilding the control plane: the backup lacks {path}, which has the keys that encrypt its Secrets"
+        raise TransientError(text, reason=Reason.PKI_MISSING, remedy=f"put your copy of it at {path} on each new control-plane host")
+    if in_backup in ("", on_host):
+        return ()
+    aside = (File(f"{path}.before-rebuild", on_host.encode(), 0o600),) if on_host else ()
+    return (*aside, File(path, in_backup.encode(), 0o600))
 
 
 def key_file_to_copy(view: ClusterView, host: HostView) -> str | None:
     """Return the path of an adopted cluster's key file if a new control-plane host lacks the leader's keys.
 
-    A person must copy the file, because SealCluster does not store these keys.
+    A person must copy the file, because the records do not have these keys.
     """
     path = foreign_key_file(view.spec, view.state)
     if view.leader is None or view.leader.facts is None:

@@ -47,7 +47,7 @@ DIFFER = "etcd's voters and the control-plane hosts differ in"
         "another repository": ({"stored": {"imageRepository": "mirror.example"}}, ["warning: images"]),
         "the pod network is unknown": (pods_in(""), ["warning: networks"]),
         "dual stack": (pods_in("10.244.0.0/16,fd00::/56"), ["the cluster uses IPv6"]),
-        "encrypted Secrets": ({"api_server": pod("--encryption-provider-config=/a")}, ["warning: encryption"]),
+        "encrypted Secrets": ({"api_server": pod("--encryption-provider-config=/a")}, []),
         "an edit that only stops the conversion": ({"api_server": pod(resources={"limits": {"cpu": "1"}})}, ["warning: conversion"]),
         "etcd is no static pod": ({"manifests": {}}, ["etcd is external"]),
         "etcd does not answer": ({"facts": {"etcd": None}}, ["etcd is not healthy on m1"]),

@@ -9,13 +9,12 @@ from sealcluster.core.plan import Action, Problem
 from sealcluster.core.rotation.service_account_keys import with_successor, with_successor_signing
 from sealcluster.phases.backups import SAVE, StoreBackups, copying_backups, renewing_store
 from sealcluster.pki.backup_key import backup_keys
-from sealcluster.render.kubeadm.hardening import ENCRYPTION_PATH
 from sealcluster.rules.etcd.backup_copies import DIRECTORY, usable_copies
 from sealcluster.rules.etcd.backup_places import COPY, missing_copies, needless_copies, reserve_mib
 from sealcluster.rules.etcd.snapshots import KEYS_JOB
 from sealcluster.rules.records.generations import keys_digest
 from sealcluster.rules.rotation.all_keys import reason_to_keep_signing_key
-from sealcluster.status.backups import backup_copies, backup_warnings, newest_backup_stored
+from sealcluster.status.backups import backup_warnings, newest_backup_stored
 from tables import table
 from unit.core.situations import (
     COMMAND_LINE,
@@ -92,13 +91,6 @@ NEW = workers(3)
 STORED = holding("w1 w2", 100, 99)
 OFF, ON = spec(etcd={"automaticBackups": False}), spec(etcd={"automaticBackups": True})
 EARLIER_RELEASE = state(unknown={"backs_up": False})
-
-
-def encrypted_by(path):
-    flags = [{"name": "encryption-provider-config", "value": path}]
-    return spec(kubeadm={"cluster": {"apiVersion": "kubeadm.k8s.io/v1beta4", "apiServer": {"extraArgs": flags}}})
-
-
 KEYS_SNAPSHOT = ran("m1", KEYS_JOB, keys_digest(ACCEPTED))
 NO_SNAPSHOT = [failed(f"etcd-snapshots/{name}/take") for name in CONTROL_PLANE.split()]
 ON_M1 = [having(own_boot_id="here"), facts("m1", boot_id="here")]
@@ -339,18 +331,3 @@ def test_the_warning(situation, warning):
 )
 def test_the_time_for_the_alert(situation, time):
     assert newest_backup_stored(cluster(NEW, situation)) == time
-
-
-@table(
-    "situation, lacking",
-    {
-        "the keys are ours": ([state(hardened=True), encrypted_by(ENCRYPTION_PATH)], ""),
-        "nothing is encrypted": (encrypted_by(""), ""),
-        "an adopted cluster has its own": ([state(adopted=True), encrypted_by("/etc/keys.yaml")], "/etc/keys.yaml"),
-        "a converted one has them at our path": ([state(hardened=False), encrypted_by(ENCRYPTION_PATH)], ENCRYPTION_PATH),
-        "the spec of a new one names others": ([state(hardened=True), encrypted_by("/etc/keys.yaml")], "/etc/keys.yaml"),
-    },
-)
-def test_copies_without_the_keys_of_their_secrets_are_not_called_backups(situation, lacking):
-    view = cluster(NEW, STORED, situation)
-    assert (backup_copies(view) is None, list(backup_warnings(view))) == (bool(lacking), [Says(f"keep {lacking} ")] if lacking else [])

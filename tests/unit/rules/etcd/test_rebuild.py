@@ -145,6 +145,11 @@ SUCCEEDED = s.ran("m1", INIT_JOB, init_digest(s.cluster().state.cluster_id, 1))
         "its worker is away": ([BEGUN, silent("w1")], None, Says("bring w1 back")),
         "no new host is on record": ([STUCK, s.state(init=InitRecord(1)), s.host("m1", entry=None)], None, Says("wait until")),
         "the new host has the snapshot": ([STUCK, s.facts("m1", parts=frozenset("d"))], None, None),
+        "but needs keys from the backup": (
+            [STUCK, s.facts("m1", parts=frozenset("d")), s.record("restore", own_keys="k")],
+            None,
+            Says("@backup-"),
+        ),
         "the snapshot is the user's own": ([STUCK, s.record("restore", backup="")], None, None),
         "another one is confirmed": ([STUCK, OLDER], SWITCH, None),
         "in place of an intact one": ([BEGUN, OLDER], SWITCH, None),

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from sealcluster.core.errors import TerminalError
+from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.facts import ManagedFile
 from sealcluster.core.ops import File
 from sealcluster.pki.encryption import encryption_config, with_key
@@ -14,6 +14,8 @@ from sealcluster.rules.keys.encryption import (
     encryption_files_to_rewrite,
     key_file_to_copy,
     next_key_name,
+    own_key_file,
+    own_key_files,
     reason_to_keep_key,
 )
 from sealcluster.rules.names import digest_of
@@ -112,3 +114,40 @@ def test_when_the_key_cannot_be_rotated(situation, why):
 )
 def test_the_name_of_the_next_key(config, name):
     assert next_key_name(cluster(keys(config))) == name
+
+
+def named(path):
+    return own_keys({"name": "encryption-provider-config", "value": path})
+
+
+@table(
+    "situation, path",
+    {
+        "the keys are ours": ([state(hardened=True), named(ENCRYPTION_PATH)], ""),
+        "nothing is encrypted": (named(""), ""),
+        "a converted cluster has its own at our path": ([state(hardened=False), named(ENCRYPTION_PATH)], ENCRYPTION_PATH),
+        "the spec of a new one names others": ([state(hardened=True), named("/keys/keys.yaml")], ON_HOST),
+    },
+)
+def test_which_file_goes_into_backups(situation, path):
+    view = cluster(situation)
+    assert own_key_file(view.spec, view.state) == path
+
+
+@table(
+    "in_backup, on_host, written",
+    {
+        "a blank host": ("old", "", {"/k": b"old"}),
+        "a script has brought the same": ("old", "old", {}),
+        "it has brought others": ("old", "new", {"/k": b"old", "/k.before-rebuild": b"new"}),
+        "a backup of 0.5.0 has none": ("", "new", {}),
+    },
+)
+def test_the_keys_of_a_rebuilt_control_plane(in_backup, on_host, written):
+    assert own_key_files("/k", in_backup, on_host) == tuple(File(path, written[path], 0o600) for path in sorted(written, reverse=True))
+
+
+def test_a_rebuild_without_the_keys_says_where_to_put_them():
+    with pytest.raises(TransientError, match="the backup lacks /k") as raised:
+        own_key_files("/k", "", "")
+    assert raised.value.remedy == Says("put your copy of it at /k")
