@@ -71,7 +71,7 @@ class Action:
     _: KW_ONLY
     why: str = ""
     waiting_for: Wait | None = None
-    """What it waits for. It is None if the action can run now."""
+    """What it waits for; None if it can run now. Its phase gives a precondition, and only `rules.admission` puts another wait in its place."""
     subject: str = ""
     """The image, architecture or host that it is about, where that is not `host`."""
     urgent: bool = False
@@ -82,6 +82,8 @@ class Action:
     """Set if it begins work for which its host counts against `spec.rollout.maxUnavailable`."""
     gated: bool = False
     """True if it takes its host out of service and repairs nothing, so that it waits for `spec.rollout.gates`."""
+    needs_newest_spec: bool = False
+    """True if it must not be carried out with the running spec."""
     watch: tuple[str, ...] = ()
     """Hosts to observe while it waits, because what it waits for happens there without an action of ours."""
     watch_slowly: bool = False
@@ -104,6 +106,10 @@ class Action:
     """A line for each thing that it takes over, deletes or keeps. Only `Phase.preview` finds them out."""
     authorisation: Authorisation | None = None
     """What it may destroy. The executor refuses everything else that cannot be undone."""
+
+    def after(self, wait: Wait | None) -> Action:
+        """Return the action with a further precondition. One that it waits for already comes first."""
+        return self if self.waiting_for or wait is None else replace(self, waiting_for=wait)
 
     @property
     def awaited(self) -> Wait | None:

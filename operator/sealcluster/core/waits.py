@@ -28,9 +28,25 @@ class Kind(StrEnum):
 
 
 class WaitCause(Enum):
-    """Why an action waits. A precondition gets a cause of its own once a decision must tell it from the others."""
+    """Why an action waits."""
 
+    # The checks of `rules.admission`.
+    PERMIT = auto()
+    RUNNING_SPEC = auto()
+    MAINTENANCE = auto()
     PRECONDITION = auto()
+    REPLACED_FILES = auto()
+    CONTROL_PLANE = auto()
+    RESTORE = auto()
+    BUDGET = auto()
+    TURN_AT_GATES = auto()
+    APPLICATION_GATE = auto()
+    OBJECT_GATES = auto()
+    """The objects in `spec.rollout.gates`. They are read only while an action waits for them, and so are the applications."""
+    OTHER_JOB = auto()
+    ETCD_MEMBERS = auto()
+
+    # Preconditions that a decision must tell from the others.
     API_SERVER = auto()
     CLOSED_PORTS = auto()
     HOST_SETUP = auto()
@@ -38,9 +54,6 @@ class WaitCause(Enum):
     KUBE_PROXY = auto()
     PORT_TEST = auto()
     RESOLVER = auto()
-    APPLICATION_GATE = auto()
-    OBJECT_GATES = auto()
-    """The objects in `spec.rollout.gates`. They are read only while an action waits for them, and so are the applications."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from functools import lru_cache, partial
+from functools import lru_cache
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.errors import SealError
@@ -15,9 +15,8 @@ from sealcluster.core.safety.activities import Activity
 from sealcluster.core.view import ClusterView
 from sealcluster.phases import TEARDOWN, Phase
 from sealcluster.phases.adopt import Adopt
-from sealcluster.rules.disruption import disruption
-from sealcluster.rules.repair import foreign_files
-from sealcluster.rules.safety.gate import Gate
+from sealcluster.rules.admission import Admission
+from sealcluster.rules.safety.other_jobs import JobKinds
 
 log = logging.getLogger("sealcluster.engine")
 
@@ -26,10 +25,9 @@ class Planner:
     """Plans with the phases that build a cluster, or with those that delete it."""
 
     def __init__(self, phases: Sequence[Phase]) -> None:
-        self._teardown = _by_name(TEARDOWN)
         self.phases = _by_name((*TEARDOWN, *phases))
         """All phases by name."""
-        self.exclusive_jobs, self.parallel_jobs, self.background_jobs = _jobs_of((*TEARDOWN, *phases))
+        self._jobs = _jobs_of((*TEARDOWN, *phases))
         self._logged: AbstractSet[str] = frozenset()
 
     def plans(self, view: ClusterView) -> dict[str, PhasePlan]:
@@ -38,27 +36,21 @@ class Planner:
         if view.restoring:  # people see the first unfinished phase, which must not be one that waits for the restore
             phases = dict(sorted(phases.items(), key=lambda item: Activity.RESTORE not in item[1].permit.during))
         plans, self._logged = all_plans(phases, view, self._logged)
-        gate = Gate(view)
-        for name, phase in phases.items():
-            if not plans[name].finished:
-                plans[name] = gate.admit(plans[name], phase.permit, partial(phase.permit_of, view), phase.title)
-                if not view.deleting:
-                    plans[name] = foreign_files.with_holds(view, plans[name])
-        return plans if view.deleting else disruption.admit(view, plans)
+        return self.admission(view).plans(plans)
+
+    def admission(self, view: ClusterView) -> Admission:
+        """Return the checks that decide which actions start with this view."""
+        return Admission(view, self.phases, self._jobs)
 
     def _has_a_part(self, view: ClusterView, phase: Phase) -> bool:
         """Return False for a phase whose work nobody wants: a deletion replaces the spec, and adopted hosts are not ours."""
         if view.deleting:
             return Activity.DELETION in phase.permit.during
-        if self.is_teardown(phase.name):
+        if phase in TEARDOWN:
             return False
         if view.adopted:
             return not phase.installs and (view.initialized or phase.name == Adopt.name)
         return True
-
-    def is_teardown(self, name: str) -> bool:
-        """Return True for a phase that runs only while the cluster is being deleted."""
-        return name in self._teardown
 
 
 @lru_cache
@@ -68,9 +60,9 @@ def _by_name(phases: tuple[Phase, ...]) -> Mapping[str, Phase]:
 
 
 @lru_cache
-def _jobs_of(phases: tuple[Phase, ...]) -> tuple[frozenset[str], frozenset[str], frozenset[str]]:
+def _jobs_of(phases: tuple[Phase, ...]) -> JobKinds:
     """Return the exclusive, the parallel and the background jobs of these phases. The planners of all clusters share the result."""
-    return (
+    return JobKinds(
         frozenset().union(*(phase.exclusive_jobs for phase in phases)),
         frozenset().union(*(phase.parallel_jobs for phase in phases)),
         frozenset().union(*(phase.background_jobs for phase in phases)),

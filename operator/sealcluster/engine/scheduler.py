@@ -10,15 +10,15 @@ import logging
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, replace
+from functools import partial
 
 from sealcluster.core.errors import Fenced, SealError, StateConflict
-from sealcluster.core.journal_steps import kind_of_step
 from sealcluster.core.plan import Action, PhasePlan
 from sealcluster.core.ports import Progress
 from sealcluster.core.safety.activities import Activity
 from sealcluster.core.safety.permits import Input, Permit
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import Wait
+from sealcluster.core.waits import WaitCause, cause_of
 from sealcluster.engine.action_results import ActionResults
 from sealcluster.engine.executor import Executor
 from sealcluster.engine.hosts.observations import ReturnedFacts
@@ -26,7 +26,7 @@ from sealcluster.engine.observer import Observer
 from sealcluster.engine.planner import Planner, all_actions
 from sealcluster.phases import Context, Phase
 from sealcluster.phases.steps.drains import drain_again
-from sealcluster.rules import waits
+from sealcluster.rules.admission import Admission
 from sealcluster.rules.removal.host_removal import CLEAN_JOB
 from sealcluster.rules.safety.gate import Gate
 
@@ -79,40 +79,30 @@ class Scheduler:
         if self.observer.in_force.spec.paused:
             return plans
         self.blocked.clear()
-        planned = list(all_actions(plans))
         current_keys: set[str] = set()
         # A failure of work that waits for a restore is forgotten. It would end the command that restores.
-        current = [each for each in planned if not view.restoring or Activity.RESTORE in self._permit(view, each).during]
+        current = [each for each in all_actions(plans) if not view.restoring or Activity.RESTORE in self._permit(view, each).during]
         for action in (*current, *self.running.values()):
             current_keys.update((action.key, action.undoes))
         self.results.keep_only(current_keys)
-        by_host: dict[str, list[Action]] = {}
-        for action in self.running.values():
-            by_host.setdefault(action.host, []).append(action)
-        held: dict[str, Wait] = {}
-        for action in planned:
-            if action.waiting_for or action.queue in self._tasks or self.results.backing_off(action, view.monotonic):
-                continue
-            if self._blocked_by_job(view, action, by_host.get(action.host, ())):
-                self.blocked.add(action.host)
-                held[action.key] = waits.for_time(f"another job on {action.host} to end", action.host)
-            elif action.type.changes_members and (other := self._change_of_members(action)):
-                held[action.key] = waits.etcd_change(other.host)
-            elif not self.results.fail_if_futile(action, self.planner.phases[action.phase]):
-                self.running[action.queue] = action
-                by_host.setdefault(action.host, []).append(action)
-                self._tasks[action.queue] = asyncio.create_task(self._apply(view, action), name=action.key)
-        return {name: _with_waits(plan, held) for name, plan in plans.items()} if held else plans
+        start = partial(self._start, view, self.planner.admission(view))
+        return {name: replace(plan, actions=tuple(map(start, plan.actions))) if plan.actions else plan for name, plan in plans.items()}
+
+    def _start(self, view: ClusterView, admission: Admission, action: Action) -> Action:
+        """Start the action if it can run now. Return it, with the wait that the last checks have given it."""
+        if action.waiting_for or action.queue in self._tasks or self.results.backing_off(action, view.monotonic):
+            return action
+        action = admission.at_start(action)
+        if cause_of(action.waiting_for) is WaitCause.OTHER_JOB:
+            self.blocked.add(action.host)
+        if not action.waiting_for and not self.results.fail_if_futile(action, self.planner.phases[action.phase]):
+            admission.note_start(action)
+            self.running[action.queue] = action
+            self._tasks[action.queue] = asyncio.create_task(self._apply(view, action), name=action.key)
+        return action
 
     def _permit(self, view: ClusterView, action: Action) -> Permit:
         return self.planner.phases[action.phase].permit_of(view, action)
-
-    def _change_of_members(self, action: Action) -> Action | None:
-        """Return the running change of etcd's members that this one must wait for."""
-        changes = (other for other in self.running.values() if other.type.changes_members)
-        if action.type.overlaps:
-            changes = (other for other in changes if other.type is not action.type)
-        return next(changes, None)
 
     async def finish(self, view: ClusterView, actions: Sequence[Action]) -> None:
         """Carry out these actions concurrently, after all others were stopped."""
@@ -120,34 +110,6 @@ class Scheduler:
         if unsure := {action.host for action in actions if action.job and action.key in self._cancelled}:
             await self.observer.hosts.observe_many(sorted(unsure))
         await asyncio.gather(*(self._apply(view, action) for action in actions))
-
-    def _blocked_by_job(self, view: ClusterView, action: Action, ours: Sequence[Action]) -> bool:
-        """Return True if an orphaned job blocks this action: an earlier operator's, or one whose connection was lost.
-
-        `ours` has our running actions on this host. An exclusive job does not run beside them either. An action that
-        would start the orphaned job itself may begin, and then waits for it. Cleaning for a deletion ends whatever
-        runs, so only the release of an adopted host is blocked then.
-        """
-        host = view.hosts.get(action.host)
-        if host is None or host.facts is None:
-            return False
-        is_adopted = view.adopted or host.foreign
-        if self.planner.is_teardown(action.phase) and not is_adopted:
-            return False
-        exclusive = self.planner.exclusive_jobs
-        parallel = self.planner.parallel_jobs
-        background = self.planner.background_jobs
-        running_jobs = {job.step for job in host.facts.jobs.values() if job.state == "running"}
-        other_jobs = set(map(kind_of_step, running_jobs - {action.job} - background))
-        ours = [own for own in ours if own.job not in background]
-        if action.parallel:
-            return bool(other_jobs & (parallel | exclusive)) or any(kind_of_step(own.job) in exclusive for own in ours)
-        if kind_of_step(action.job) in exclusive and ours:
-            return True
-        if other_jobs - parallel:
-            return True
-        # Only parallel jobs are left. They are orphaned unless an action of ours runs on the host.
-        return bool(other_jobs) and not ours
 
     def pause(self) -> None:
         """Cancel everything: running jobs end on their hosts, and no action starts its next step."""
@@ -287,12 +249,6 @@ class Scheduler:
             observer.hosts.note_drained,
             remember_differences,
         )
-
-
-def _with_waits(plan: PhasePlan, held: Mapping[str, Wait]) -> PhasePlan:
-    """Return the plan with these waits on its actions. `held` has them by the key of the action."""
-    actions = (replace(action, waiting_for=held[action.key], watch=()) if action.key in held else action for action in plan.actions)
-    return replace(plan, actions=tuple(actions))
 
 
 def _is_obsolete(view: ClusterView, gate: Gate, phase: Phase, action: Action) -> bool:

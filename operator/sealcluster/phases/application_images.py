@@ -139,7 +139,7 @@ class ApplicationImages(Phase):
                 problems.append(self._problem(error, image.name))
                 step = _Step(blocks_later=image not in removed)
             if step.action is not None:
-                actions.append(_unless_for_former_spec(view, image, step.action))
+                actions.append(replace(step.action, needs_newest_spec=not _is_repair(view, image, step.action)))
             if step.decision is not None:
                 decisions.append(step.decision)
             if step.blocks_later:
@@ -159,7 +159,7 @@ class ApplicationImages(Phase):
             return step
         lacks_approval = decision.reason is Reason.AWAITING_APPROVAL
         wait = waits.for_person("its approval") if lacks_approval else waits.for_time("a maintenance window")
-        return replace(step, action=replace(action, waiting_for=wait), decision=decision)
+        return replace(step, action=action.after(wait), decision=decision)
 
     def _wait_for_earlier_change(self, view: ClusterView, image: ImageInfo, earlier: Mapping[str, Action | None]) -> Wait | None:
         """Return the wait for the last of these changes that has to come before one of this image."""
@@ -288,7 +288,7 @@ class ApplicationImages(Phase):
             job=job_name(image),
         )
         if view.leader is None:
-            return replace(action, waiting_for=REACHABLE_API_SERVER)
+            return action.after(REACHABLE_API_SERVER)
         return replace(action, host=view.leader.name)
 
     def is_withdrawn(self, view: ClusterView, action: Action) -> bool:
@@ -436,13 +436,9 @@ def unready_add_on(view: ClusterView) -> ConditionValue | None:
 
 
 # --- what an application needs -------------------------------------------------------------------------------------
-def _unless_for_former_spec(view: ClusterView, image: ImageInfo, action: Action) -> Action:
-    """Return the action, with a wait while the running spec is in force. Repairs go on: a join may need the pod network."""
-    if not view.state.ran.in_force or _pod_network_needs_repair(view, image):
-        return action
-    if action.type is APPLY and judge_add_on(view, image).need is Need.REPAIR:
-        return action
-    return replace(action, waiting_for=waits.COMPLETE_CONTROL_PLANE, watch=())
+def _is_repair(view: ClusterView, image: ImageInfo, action: Action) -> bool:
+    """Return True for a repair. It goes on while the running spec is in force, because a join may need the pod network."""
+    return _pod_network_needs_repair(view, image) or (action.type is APPLY and judge_add_on(view, image).need is Need.REPAIR)
 
 
 def _unknown_before(view: ClusterView, image: ImageInfo) -> list[str]:

@@ -213,7 +213,7 @@ class Certificates(Phase):
         first = next(iter(busy_hosts), ready[0].host)
         postponed = [action for action in ready if action.host != first]
         wait = waits.certificates(first)
-        return tuple(replace(action, waiting_for=wait) if action in postponed else action for action in actions)
+        return tuple(action.after(wait) if action in postponed else action for action in actions)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Install new certificates on the host, or restart the pods that have to load them."""

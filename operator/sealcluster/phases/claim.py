@@ -16,7 +16,7 @@ from sealcluster.rules import waits
 from sealcluster.rules.hosts.bootstrap import reserved_ports
 from sealcluster.rules.network.firewall import wait_before_claims
 from sealcluster.rules.preflight.checks import excluded, preflight
-from sealcluster.rules.preflight.reach import after_port_tests
+from sealcluster.rules.preflight.reach import waits_for_ports
 from sealcluster.rules.records.inventory import current_entry, new_entry
 
 CLAIM = ActionType("claim", "claim", Stops.NOTHING)
@@ -62,7 +62,8 @@ class ClaimHosts(Phase):
             # A host that old records lack may be part of the cluster, and wait for its update.
             wait = firewall_wait if view.desired_images(host) else waits.CLUSTER_IMAGES
             actions.append(Action(self.name, CLAIM, host.name, why="it belongs to no cluster", waiting_for=wait))
-        return PhasePlan(after_port_tests(view, actions, claims=True), done=done, total=len(view.desired_hosts))
+        ports = waits_for_ports(view, claims=True)
+        return PhasePlan(tuple(action.after(ports.get(action.host)) for action in actions), done=done, total=len(view.desired_hosts))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Claim the host, or update its entry in the inventory."""

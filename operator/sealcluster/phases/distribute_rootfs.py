@@ -47,8 +47,8 @@ from sealcluster.rules.hosts.distribute_rootfs import (
 )
 from sealcluster.rules.hosts.rootfs_files import rootfs_files
 from sealcluster.rules.kubeadm.kubernetes_versions import kubeadm_parts, next_intermediate
-from sealcluster.rules.network.firewall import after_opening
-from sealcluster.rules.preflight.reach import after_port_tests
+from sealcluster.rules.network.firewall import opening
+from sealcluster.rules.preflight.reach import waits_for_ports
 from sealcluster.rules.registry.distribute_registry import PARTS_JOB
 from sealcluster.rules.registry.kept_images import keeps_images
 from sealcluster.rules.registry.registry_access import can_download, download
@@ -86,57 +86,53 @@ class DistributeRootfs(Phase):
         ring = exchange_ring(view) if unfinished else ()
         actions = []
         if ring and not _offers_to_peers(view.hosts[ring[0]]):
-            actions.append(self._plan_offer(view, ring))
+            actions.append(self._plan_offer(ring))
         # The first host of the ring is the registry host, which gets its parts over SSH.
         places = {name: place for place, name in enumerate(ring) if place > 0}
         for host in unfinished:
             if host.name in places:
-                actions.append(self._plan_exchange(view, host, sources(ring, places[host.name])))
+                actions.append(self._plan_exchange(host, sources(ring, places[host.name])))
             else:
                 actions.append(self._next_step(view, host))
         actions.extend(self._plan_preparations(view))
-        admitted = after_port_tests(view, after_opening(view, actions))
-        return PhasePlan(admitted, done=len(claimed) - len(unfinished), total=len(view.desired_hosts))
+        ports = waits_for_ports(view)
+        held = tuple(action.after(self._reason_to_wait(view, action) or ports.get(action.host)) for action in actions)
+        return PhasePlan(held, done=len(claimed) - len(unfinished), total=len(view.desired_hosts))
+
+    def _reason_to_wait(self, view: ClusterView, action: Action) -> Wait | None:
+        """Return the first precondition of the action that is not met, or None."""
+        host, registry = view.hosts[action.host], view.registry
+        if opening(view, host):
+            return waits.ITS_FIREWALL
+        if action.type in (INSTALL, OFFER) and (wait := _waiting_for_pki(view)):
+            return wait
+        if action.type is FETCH and registry is not None and not _registry_offers_parts(view, host, registry):
+            return waits.registry(registry.name)
+        if action.type is EXCHANGE and registry is not None and not _offers_to_peers(registry):
+            return waits.for_step(f"{registry.name} to offer them", self.name, registry.name, OFFER.name)
+        return None
 
     def _next_step(self, view: ClusterView, host: HostView) -> Action:
         """Return the step of a host that exchanges no parts: install them, download them, or get them over SSH."""
         if parts_present(view, host):
-            return Action(
-                self.name,
-                INSTALL,
-                host.name,
-                why="it was lost with its disk" if has_lost_rootfs(view, host) else "its content differs from the images",
-                waiting_for=_waiting_for_pki(view),
-                job=_step_to_resume(view, host),
-            )
+            why = "it was lost with its disk" if has_lost_rootfs(view, host) else "its content differs from the images"
+            return Action(self.name, INSTALL, host.name, why=why, job=_step_to_resume(view, host))
         why = "the host lacks parts of the images"
         registry = view.registry
         if registry is None or not self._can_download(view, host, registry):
             return Action(self.name, SEND, host.name, why=why, upload=True)
-        waiting_for = None if _registry_offers_parts(view, host, registry) else waits.registry(registry.name)
         step = ROOTFS_FILES_JOB if _installs_with_download(view, host) else FETCH_JOB
-        return Action(self.name, FETCH, host.name, why=why, waiting_for=waiting_for, job=step)
+        return Action(self.name, FETCH, host.name, why=why, job=step)
 
-    def _plan_offer(self, view: ClusterView, ring: Sequence[str]) -> Action:
+    def _plan_offer(self, ring: Sequence[str]) -> Action:
         """Return the action with which the registry host begins to serve parts to the other hosts of the ring."""
-        return Action(
-            self.name,
-            OFFER,
-            ring[0],
-            why=f"{len(ring) - 1} hosts lack it, and download it from here and from one another",
-            waiting_for=_waiting_for_pki(view),
-            parallel=OFFER_QUEUE,
-            job=OFFER_JOB,
-        )
+        why = f"{len(ring) - 1} hosts lack it, and download it from here and from one another"
+        return Action(self.name, OFFER, ring[0], why=why, parallel=OFFER_QUEUE, job=OFFER_JOB)
 
-    def _plan_exchange(self, view: ClusterView, host: HostView, peers: tuple[str, ...]) -> Action:
+    def _plan_exchange(self, host: HostView, peers: tuple[str, ...]) -> Action:
         """Return the action with which a host downloads its parts from these peers."""
         why = f"the host lacks parts of the images; it gets them from {short_list(peers)}"
-        registry = view.registry
-        waiting_for = None
-        if registry is not None and not _offers_to_peers(registry):
-            waiting_for = waits.for_step(f"{registry.name} to offer them", self.name, registry.name, OFFER.name)
-        return Action(self.name, EXCHANGE, host.name, why=why, waiting_for=waiting_for, job=EXCHANGE_JOB, sources=peers)
+        return Action(self.name, EXCHANGE, host.name, why=why, job=EXCHANGE_JOB, sources=peers)
 
     def _plan_preparations(self, view: ClusterView) -> Iterator[Action]:
         """Plan that the hosts which are updated next download and unpack their parts ahead. Each tries that once."""

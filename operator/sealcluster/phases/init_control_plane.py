@@ -106,7 +106,7 @@ class InitControlPlane(Phase):
             return Action(self.name, RESET, host.name, why=why, job=RESET_JOB, undoes=init.key, authorisation=given)
         if has_lost_its_backup(view):  # the phase `rebuild` offers another
             return None
-        return replace(init, waiting_for=self._waiting_for(view, host))
+        return init.after(self._waiting_for(view, host))
 
     @staticmethod
     def _waiting_for(view: ClusterView, host: HostView) -> Wait | None:

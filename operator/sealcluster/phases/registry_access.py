@@ -60,18 +60,19 @@ class RegistryAccess(Phase):
 
     def _record(self, view: ClusterView) -> list[Action]:
         """Plan to record how far the changeover is. A closed port leaves nothing to do or to wait for."""
-        action = Action(self.name, RECORD, why="that changes with the rootfs image")
+        why = "that changes with the rootfs image"
         if (next_stage(view), pull_targets(view)) != (view.state.registry_tls, view.state.pull_targets):
-            return [action]
+            return [Action(self.name, RECORD, why=why)]
         untested = untested_hosts(view)
-        return [replace(action, waiting_for=PORT_TEST, watch=untested)] if untested else []
+        return [Action(self.name, RECORD, why=why, waiting_for=PORT_TEST, watch=untested)] if untested else []
 
     def _write(self, view: ClusterView, host: HostView) -> Action:
         """Plan to write a host's files. One that only pulls follows the registries to another port."""
+        action = Action(self.name, WRITE, host.name, why="it lacks the current ones", job=ACCESS_JOB)
+        if not reaches(host, _must_reach(view, host)):
+            return replace(action, watch=(host.name,)).after(PORT_TEST)
         changes_port = bool(given_paths(host)) and not has_pull_port(view, host)
-        waiting_for = reason_to_await_port(view) if changes_port and not view.has_registry(host) else None
-        action = Action(self.name, WRITE, host.name, why="it lacks the current ones", waiting_for=waiting_for, job=ACCESS_JOB)
-        return action if reaches(host, _must_reach(view, host)) else replace(action, waiting_for=PORT_TEST, watch=(host.name,))
+        return action.after(reason_to_await_port(view) if changes_port and not view.has_registry(host) else None)
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Record the stage, or write a host's files and put them to use."""

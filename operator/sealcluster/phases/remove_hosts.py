@@ -176,10 +176,8 @@ class RemoveHosts(Phase):
             if isinstance(step, Problem):
                 problems.append(step)
                 continue
-            wait = step.waiting_for
-            if not wait and step.kind is REMOVE_MEMBER:
-                wait = self._wait_for_etcd_changes(view, host, actions, step.on)
-            actions.append(self._action(view, host, replace(step, waiting_for=wait)))
+            other_change = self._wait_for_etcd_changes(view, host, actions, step.on) if step.kind is REMOVE_MEMBER else None
+            actions.append(self._action(view, host, step).after(other_change))
         return actions, problems
 
     def _action(self, view: ClusterView, host: HostView, step: RemovalStep) -> Action:

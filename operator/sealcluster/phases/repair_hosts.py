@@ -79,7 +79,7 @@ class RepairHosts(Phase):
             # The records do not show yet what begins in this pass.
             if isinstance(step, Action) and step.type in INTERRUPTIONS and not view.backing_off(step.key):
                 if first is not None and not treatment.is_asked(view, host):
-                    step = replace(step, waiting_for=waits.for_step(f"the repair of {first.host}", self.name, first.host))
+                    step = step.after(waits.for_step(f"the repair of {first.host}", self.name, first.host))
                 first = first or step
             yield step
 

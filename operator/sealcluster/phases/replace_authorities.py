@@ -122,7 +122,7 @@ class ReplaceAuthorities(Phase):
         if rotating(pki):
             if rotation.running:
                 return self._plan_signing(view, pki) or self._plan_renewals(view, pki)
-            return PhasePlan((self._retire(view),), total=1)  # the removal of the former CAs was interrupted
+            return PhasePlan((self._retire(_reason_not_to_retire(view)),), total=1)  # the removal of the former CAs was interrupted
         if rotation.unfinished and not rotation.running:
             return self._step(FINISH, "all keys are replaced", all_keys.reason_not_to_finish(view))
         if rotation.running or rotation_start.next_request(view):
@@ -153,9 +153,8 @@ class ReplaceAuthorities(Phase):
         """Plan one action that concerns no single host."""
         return PhasePlan((Action(self.name, kind, why=why, waiting_for=waiting_for),), total=1)
 
-    def _retire(self, view: ClusterView) -> Action:
-        """Plan the removal of the former keys. It waits for joining and leaving hosts, which may still need them."""
-        waiting_for = _join_or_removal(view) or reason_to_wait_for_registry(view) or all_keys.reason_to_keep_former_keys(view)
+    def _retire(self, waiting_for: Wait | None) -> Action:
+        """Plan the removal of the former keys."""
         return Action(self.name, RETIRE, why="nothing needs them any more", waiting_for=waiting_for)
 
     def _renew_network(self, view: ClusterView) -> Action | None:
@@ -192,9 +191,9 @@ class ReplaceAuthorities(Phase):
         if kubelets:
             return PhasePlan(actions, done=total - len(kubelets), total=total)
         if unrenewed is not None:
-            return PhasePlan((replace(self._retire(view), waiting_for=waits.certificates(unrenewed)),), done=total, total=total)
+            return PhasePlan((self._retire(waits.certificates(unrenewed)),), done=total, total=total)
         if retiring(view):
-            return PhasePlan((self._renew_network(view) or self._retire(view),), done=total, total=total)
+            return PhasePlan((self._renew_network(view) or self._retire(_reason_not_to_retire(view)),), done=total, total=total)
         return PhasePlan(problems=(self._awaiting_approval(view),), done=total, total=total)
 
     def _awaiting_approval(self, view: ClusterView) -> Problem:
@@ -343,6 +342,11 @@ def _reason_to_await_control_plane(view: ClusterView) -> Wait | None:
             return waits.answer(host.name)
     unrenewed = _unrenewed_control_plane_host(view)
     return None if unrenewed is None else waits.certificates(unrenewed)
+
+
+def _reason_not_to_retire(view: ClusterView) -> Wait | None:
+    """Return the wait for whatever may still need the former keys, such as joining and leaving hosts."""
+    return _join_or_removal(view) or reason_to_wait_for_registry(view) or all_keys.reason_to_keep_former_keys(view)
 
 
 def _join_or_removal(view: ClusterView) -> Wait | None:

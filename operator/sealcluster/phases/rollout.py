@@ -338,18 +338,9 @@ class Rollout(Phase):
         subject = ""
         if has_trial(view, host):
             subject = view.updates.control_plane_settings  # so that a failure does not count for other files
-        action = Action(
-            self.name,
-            CONFIGURE,
-            host.name,
-            why=why,
-            waiting_for=waiting_for,
-            subject=subject,
-            job=SETTINGS_JOB,
-        )
         if has_refused(view, host):
-            return replace(action, waiting_for=waits.for_person("other settings, or a request to retry", host.name))
-        return action
+            waiting_for = waits.for_person("other settings, or a request to retry", host.name)
+        return Action(self.name, CONFIGURE, host.name, why=why, waiting_for=waiting_for, subject=subject, job=SETTINGS_JOB)
 
     def _script_action(self, view: ClusterView, host: HostView) -> Action:
         """Return the action that runs the host's next script. A failed conversion is repeated only on request."""
@@ -358,10 +349,8 @@ class Rollout(Phase):
         failure = view.failures.get(action.key)
         has_failed_for_good = failure is not None and failure.exit_code is not None and failure.problem.terminal
         if host.foreign and has_failed_for_good:
-            return replace(action, waiting_for=waits.for_person("a request to retry", host.name))
-        if not pulled_or_failed(view, host):
-            return replace(action, waiting_for=waits.ITS_CONTAINER_IMAGES)
-        return action
+            return action.after(waits.for_person("a request to retry", host.name))
+        return action if pulled_or_failed(view, host) else action.after(waits.ITS_CONTAINER_IMAGES)
 
     def _uncordon_action(self, view: ClusterView, host: HostView) -> Action:
         """Return the action that ends the update or the maintenance of a host."""

@@ -15,7 +15,7 @@ from sealcluster.phases.steps.clean import clean
 from sealcluster.rules import waits
 from sealcluster.rules.adoption.conversion import reset_refused_problem, undo_refused_problem
 from sealcluster.rules.hosts.ownership import ours, ownership
-from sealcluster.rules.names import running_job
+from sealcluster.rules.names import TEARDOWN, running_job
 from sealcluster.rules.power.outages import is_coming_on
 from sealcluster.rules.removal.host_removal import (
     CLEAN_JOB,
@@ -37,7 +37,7 @@ RECORD = ActionType("record", "record the volumes that cleaning would erase", St
 class Teardown(Phase):
     """The phase that deletes the cluster. It works on half-made clusters too: what does not exist is not cleaned."""
 
-    name = "teardown"
+    name = TEARDOWN
     title = "cleaning hosts"
     permit = CLUSTER_WORK.also_during(
         Activity.DELETION, *WITHOUT_ETCD, Activity.REMOVAL, *OUT_OF_SERVICE, Activity.PREPARATION, Activity.MISSING_DATA

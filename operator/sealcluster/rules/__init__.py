@@ -3,6 +3,8 @@
 A phase turns these decisions into actions, and the status explains them to people. Both ask the same function, so they cannot disagree. No
 rule does any IO, so each can be tested with a table of situations. A decision that only one phase needs stays in that phase's file.
 
+Why does an action not start? `admission.py` has the one list of checks, which ask the topics.
+
 Each folder is one topic, and its `__init__.py` names the file that decides each question. A topic imports only those that follow it in this
 list. The contract in pyproject.toml has the few exceptions.
 

@@ -23,6 +23,7 @@ ETCD_RESTORE = "etcd-restore"
 ETCD_SNAPSHOTS = "etcd-snapshots"
 REPLACE_AUTHORITIES = "replace-authorities"
 REPLACE_MEMBER = "replace-member"
+TEARDOWN = "teardown"
 """Names of the phases whose actions others look for."""
 
 TRUST_JOB = "trust-authorities"

@@ -30,6 +30,7 @@ ITS_API_SERVER_TO_ANSWER = for_health("its API server to answer", OWN_HOST)
 ITS_BOOTSTRAP = Wait("its bootstrap", Kind.STEP, OWN_HOST, "bootstrap", cause=WaitCause.HOST_SETUP)
 ITS_CERTIFICATES = Wait("its certificates", Kind.STEP, OWN_HOST, "certificates", cause=WaitCause.HOST_SETUP)
 ITS_CONTAINER_IMAGES = for_step("its container images", PULL_CONTAINER_IMAGES, OWN_HOST)
+ITS_FIREWALL = for_step("its firewall to open", "firewall", OWN_HOST)
 ITS_HOSTS_FILE = for_step("its entries in /etc/hosts", "hosts-file", OWN_HOST)
 ITS_ROOTFS = for_step("the root file system", "distribute-rootfs", OWN_HOST)
 

@@ -38,7 +38,7 @@ def test_the_order_of_the_topics_has_few_exceptions():
 
 
 def test_the_maps_list_the_topics_in_the_order_of_the_contract():
-    *topics, _shared = contract()["layers"]
+    _admission, *topics, _shared = contract()["layers"]
     section = (ROOT / "docs/design/architecture.md").read_text().split("\n## Topics\n")[1].split("\n## ")[0]
     assert re.findall(r"(?m)^\| `(\w+)` \|", section) == topics
     assert re.findall(r"(?m)^- `(\w+)`:", explanation(PACKAGE / "rules")) == topics

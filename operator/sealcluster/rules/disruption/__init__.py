@@ -1,7 +1,7 @@
 """Whether the cluster can spare a host now: may it be drained, restarted, rebooted or powered off?
 
 Updates, maintenance, removals, repairs and rotations all stop hosts, and know nothing of each other. Together they could take etcd's quorum,
-the last API server or too many workers. So each type of action declares what it *stops*, and the planner passes every action through these
+the last API server or too many workers. So each type of action declares what it *stops*, and `rules/admission.py` passes every action through these
 rules. A *drain* cordons a Node and evicts its pods. The *budget* is the number of hosts that may be out of service at once.
 
 - May a host be rebooted now, or its etcd member, API server or controllers be stopped? `disruption.py`

@@ -4,13 +4,8 @@ Upgrades, reboots, renewals of certificates and repairs all restart parts of the
 other. Each restart is harmless alone. Two at once, or one while another host is broken, can cost etcd its quorum and take the
 Kubernetes API down. So this is decided here, for all phases together.
 
-Each `ActionType` declares what it stops: pods, the controllers, the API server, etcd, or the whole host. After `rules.safety.gate` has held
-back what may not run at all, the planner passes all plans through `admit`, which makes an action wait unless all of this holds:
-
-- The control plane can spare what it stops. `_CHECKS` lists the conditions. Above all, only one control-plane host is stopped at a
-  time.
-- `spec.rollout.maxUnavailable` has room for one more host out of service (`rules.disruption.drains`).
-- The user's health checks in `spec.rollout.gates` pass, if the action is subject to them.
+Each `ActionType` declares what it stops: pods, the controllers, the API server, etcd, or the whole host. `rules.admission` asks here whether
+the control plane can spare that, and `_CHECKS` lists the conditions. Above all, only one control-plane host is stopped at a time.
 
 A part that is down already may be stopped with fewer checks. Otherwise a broken cluster could never be repaired.
 
@@ -19,7 +14,7 @@ wait, while another one could go.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import TypeVar
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
@@ -39,14 +34,12 @@ from sealcluster.core.journal_steps import (
     UPGRADE_JOB,
 )
 from sealcluster.core.paths import ETCD_MANIFEST
-from sealcluster.core.plan import Action, PhasePlan, Stops
+from sealcluster.core.plan import Action, Stops
 from sealcluster.core.repair.symptoms import KUBELET, RUNTIME, Part
 from sealcluster.core.safety.activities import Activity
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
-from sealcluster.rules.disruption.drains import Budget, slot_of
-from sealcluster.rules.disruption.health_gates import reason_to_await_gates
 from sealcluster.rules.hosts.bootstrap import INIT_CRI
 from sealcluster.rules.hosts.operating_system import REBOOT_JOB, is_going_down, rebooting
 from sealcluster.rules.keys.certificates import hosts_with_old_authorities
@@ -102,79 +95,17 @@ def first_obstacle(checks: Iterable[Callable[[T], Found | None]], subject: T) ->
     return None
 
 
-def admit(view: ClusterView, plans: Mapping[str, PhasePlan]) -> dict[str, PhasePlan]:
-    """Return the plans with a wait on every action that may not stop its host now.
-
-    Actions that are admitted in this pass do not run yet, so no observation shows them. They are collected on the way, and count
-    against the actions after them. Earlier phases therefore have priority.
-    """
-    starting: list[Action] = []
-    through_gates: list[Action] = []
-    budget = Budget(view)
-    admitted = dict(plans)
-    restore_begins = _restore_begins(view, plans)
-    for name, plan in plans.items():
-        if not plan.actions:
-            continue
-        actions = []
-        for planned in plan.actions:
-            action = _with_control_plane_wait(view, planned, starting)
-            if restore_begins and action.type.stops is Stops.ETCD and _is_about_to_start(view, action):
-                action = replace(action, waiting_for=waits.RESTORE)
-            action = _with_budget_wait(view, action, budget)
-            if action.gated and _is_about_to_start(view, action):
-                if wait := reason_to_await_gates(view, action, through_gates):
-                    action = replace(action, waiting_for=wait)
-                else:
-                    through_gates.append(action)
-            if _takes_the_turn(view, action) and _can_run(view, action):
-                starting.append(action)
-            if _can_run(view, action) and (purpose := slot_of(view, action)):
-                budget.take(view.hosts[action.disrupted_host], purpose)
-            actions.append(action)
-        admitted[name] = replace(plan, actions=tuple(actions))
-    return admitted
-
-
-def _restore_begins(view: ClusterView, plans: Mapping[str, PhasePlan]) -> bool:
-    """Return whether a restore of etcd begins in this pass.
-
-    `rules.safety.gate` sees a restore only once it is on record, which is in the next pass. Until then, nothing else may begin to stop etcd.
-    """
-    stopping_all = (action for plan in plans.values() for action in plan.actions if action.type.stops is Stops.CLUSTER)
-    return not view.restoring and any(_can_run(view, action) for action in stopping_all)
-
-
-def _with_budget_wait(view: ClusterView, action: Action, budget: Budget) -> Action:
-    """Return the action, with a wait if `spec.rollout.maxUnavailable` has no room for its host."""
-    purpose = slot_of(view, action) if _is_about_to_start(view, action) else None
-    wait = budget.reason_to_wait(view.hosts[action.disrupted_host], purpose) if purpose else None
-    return action if wait is None else replace(action, waiting_for=wait.behind(wait.host))
-
-
-def _is_about_to_start(view: ClusterView, action: Action) -> bool:
-    """Return whether the action waits for nothing and does not run yet."""
-    return not action.waiting_for and action.key not in view.running_keys
-
-
-def _can_run(view: ClusterView, action: Action) -> bool:
-    """Return whether the action waits for nothing, not even for its retry."""
-    return not action.waiting_for and not view.backing_off(action.key)
-
-
-def _with_control_plane_wait(view: ClusterView, action: Action, starting: Sequence[Action]) -> Action:
-    """Return the action, with a wait if the control plane cannot spare what it stops."""
-    if action.type.stops not in _CHECKS or not _is_about_to_start(view, action):
-        return action
+def reason_to_spare_host(view: ClusterView, action: Action, starting: Sequence[Action]) -> Wait | None:
+    """Return what the action waits for if the control plane cannot spare what it stops. `starting` has those that start in this pass."""
     host = view.hosts.get(action.disrupted_host)
-    if host is None:
-        return action
+    if host is None or action.type.stops not in _CHECKS:
+        return None
     if action.job and running_job(host, action.job):
-        return action  # it only attaches to its job, which runs already
+        return None  # it only attaches to its job, which runs already
     wait = reason_not_to_disrupt(view, host, action.type.stops, urgent=action.urgent, starting=starting)
     if wait is None and _would_lose_static_pods(view, host, action):
-        wait = _containers_to_start(host)
-    return action if wait is None else replace(action, waiting_for=wait)
+        return _containers_to_start(host)
+    return wait
 
 
 def _would_lose_static_pods(view: ClusterView, host: HostView, action: Action) -> bool:
@@ -286,7 +217,7 @@ def _no_other_host_stops(request: _Request) -> Wait | None:
     view = request.view
     for action in (*view.running.values(), *request.starting):
         disrupted = action.disrupted_host
-        if _takes_the_turn(view, action) and disrupted != request.host.name:
+        if takes_the_turn(view, action) and disrupted != request.host.name:
             text = f"{disrupted} to finish its step: {action.title}"
             return waits.for_step(text, action.phase, action.host, action.type.name)
     for other in view.joined_control_plane:
@@ -440,7 +371,7 @@ _BEFORE_AN_UPDATE: _Checks = (_all_members_are_healthy, _all_api_servers_answer,
 
 
 # --- what the checks observe ------------------------------------------------------------------------------------------
-def _takes_the_turn(view: ClusterView, action: Action) -> bool:
+def takes_the_turn(view: ClusterView, action: Action) -> bool:
     """Return whether no other control-plane host may be stopped while this action runs. A join counts too, because it changes the
     quorum."""
     is_exclusive = action.type.stops in _EXCLUSIVE_STOPS or action.job in (JOIN_JOB, ETCD_JOB)

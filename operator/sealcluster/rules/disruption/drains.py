@@ -1,6 +1,6 @@
 """The one budget of `spec.rollout.maxUnavailable`, for maintenance, updates, removals and repairs.
 
-`rules.disruption.disruption.admit` asks it for every action. The queue of updates also asks beforehand, to choose whose turn it is.
+`rules.admission` asks it for every action. The queue of updates also asks beforehand, to choose whose turn it is.
 """
 
 from enum import Enum, auto
@@ -74,7 +74,7 @@ class Budget:
         if sum(len(hosts) - (host.name in hosts) for hosts in counted) < max_unavailable(view):
             return None
         wait = next(wait for hosts in counted for name, wait in hosts.items() if name != host.name)
-        return wait.because(f"spec.rollout.maxUnavailable is {view.spec.rollout.max_unavailable}")
+        return wait.because(f"spec.rollout.maxUnavailable is {view.spec.rollout.max_unavailable}").behind(wait.host)
 
     def _ignored_by(self, host: HostView, purpose: Purpose) -> set[Absence]:
         """Return the kinds of hosts that this one does not wait for, because they may wait for it."""

@@ -1,7 +1,5 @@
 """Which hosts have a firewall that we open for the cluster, and who has to wait for that. Pure."""
 
-from collections.abc import Iterable
-from dataclasses import replace
 from typing import NamedTuple
 
 from sealcluster.api import ClusterImage, SealClusterSpec
@@ -10,7 +8,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.images.builtin import CILIUM, FLANNEL
 from sealcluster.core.journal_steps import CLAIM_JOB
 from sealcluster.core.network.network_plugins import built_in_plugin, network_entries, plugin_of
-from sealcluster.core.plan import Action, ActionType, Stops, action_key
+from sealcluster.core.plan import ActionType, Stops, action_key
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
@@ -117,16 +115,6 @@ def may_be_opened(view: ClusterView, host: HostView) -> bool:
         return False
     is_undecided = not view.desired_images(host) and FIREWALL not in host.facts.journal and not view.joined(host)
     return host_env(view, host).get(VARIABLE) != "false" if is_undecided else opening(view, host)
-
-
-def after_opening(view: ClusterView, actions: Iterable[Action]) -> tuple[Action, ...]:
-    """Return the actions, and let each wait until the firewall of its host admits the other hosts."""
-    wait = waits.for_step("its firewall to open", FIREWALL, waits.OWN_HOST)
-    result = []
-    for action in actions:
-        must_wait = opening(view, view.hosts[action.host])
-        result.append(replace(action, waiting_for=wait) if must_wait else action)
-    return tuple(result)
 
 
 def wait_before_claims(view: ClusterView) -> Wait | None:

@@ -1,11 +1,9 @@
 """Judges the tests of the ports between hosts: what a reply means, who is excluded, and who waits for a result."""
 
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import replace
+from collections.abc import Iterator, Mapping
 from enum import Enum, auto
 
 from sealcluster.core.network.reach import Circumstances, Finding, Link, Replies, Reply
-from sealcluster.core.plan import Action
 from sealcluster.core.reuse import reusable
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait, WaitCause, cause_of
@@ -144,20 +142,14 @@ def _waits_of_hosts(view: ClusterView) -> dict[str, Wait]:
     return found
 
 
-def after_port_tests(view: ClusterView, actions: Iterable[Action], *, claims: bool = False) -> tuple[Action, ...]:
-    """Return the actions, and let those of new hosts wait until their ports have passed.
+def waits_for_ports(view: ClusterView, *, claims: bool = False) -> dict[str, Wait]:
+    """Return what the work on each new host waits for until its ports have passed.
 
     `claims` wait only for the tests that can run already, because a firewall is opened after the claim.
     """
-    of_all, of_hosts = _wait_of_creation(view), _waits_of_hosts(view)
-    result = []
-    for action in actions:
-        found = [wait for wait in (of_hosts.get(action.host), of_all) if wait is not None]
-        if claims:
-            found = [wait for wait in found if wait.cause is WaitCause.PORT_TEST]
-        must_wait = bool(found) and not action.waiting_for and is_new(view, view.hosts[action.host])
-        result.append(replace(action, waiting_for=found[0]) if must_wait else action)
-    return tuple(result)
+    of_all = _wait_of_creation(view)
+    found = (*(dict.fromkeys(view.hosts, of_all).items() if of_all else ()), *_waits_of_hosts(view).items())  # its own one wins
+    return {name: wait for name, wait in found if is_new(view, view.hosts[name]) and (not claims or wait.cause is WaitCause.PORT_TEST)}
 
 
 def check_reach(view: ClusterView) -> Iterator[Check]:

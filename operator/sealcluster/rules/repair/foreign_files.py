@@ -5,17 +5,16 @@ A file with which the service runs already is somebody's choice, and holds nothi
 """
 
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
 from typing import NamedTuple
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images.image_content import CONTAINERD_BINARIES, CONTAINERD_FILE, ReplacedFile
 from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB
-from sealcluster.core.plan import Action, PhasePlan, Problem
+from sealcluster.core.plan import Action, Problem
 from sealcluster.core.repair.symptoms import KUBELET, RUNTIME, Part, Symptom
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import for_person
+from sealcluster.core.waits import Wait, for_person
 
 _UNITS = "/etc/systemd/system"
 _READ_AT_START = {
@@ -109,25 +108,22 @@ def describe(host: HostView, files: Sequence[ReplacedFile]) -> Cause:
     return Cause(", and ".join(texts), remedy)
 
 
-def with_holds(view: ClusterView, plan: PhasePlan) -> PhasePlan:
-    """Return the plan with a wait and a problem for each action that would start a service with replaced files."""
-    actions, problems = [], list(plan.problems)
-    for action in plan.actions:
-        cause = _obstacle_to(view, action) if action.type.restarts else None
-        if cause is None:
-            actions.append(action)
-            continue
-        wait = for_person(f"the image's own files on {action.host}", action.host)
-        actions.append(replace(action, waiting_for=wait))
-        text = f"{action.host}: {cause.text}, so this step waits: {action.title}"
-        problems.append(Problem(Reason.DRIFT_FOUND, text, action.host, action.phase, cause.remedy))
-    return replace(plan, actions=tuple(actions), problems=tuple(problems))
+def reason_to_await_own_files(view: ClusterView, action: Action) -> Wait | None:
+    """Return the wait of an action that would start a service with replaced files, or None."""
+    is_held = action.type.restarts and _obstacle_to(view, action)
+    return for_person(f"the image's own files on {action.host}", action.host) if is_held else None
+
+
+def problem_of(view: ClusterView, action: Action) -> Problem:
+    """Return the problem of an action that has this wait."""
+    cause = _obstacle_to(view, action)
+    assert cause is not None
+    text = f"{action.host}: {cause.text}, so this step waits: {action.title}"
+    return Problem(Reason.DRIFT_FOUND, text, action.host, action.phase, cause.remedy)
 
 
 def _obstacle_to(view: ClusterView, action: Action) -> Cause | None:
     """Return why the action waits. One that stops containers also needs containerd to start them again, with a package's shim."""
-    if action.waiting_for or action.key in view.running_keys:
-        return None
     host = view.hosts[action.host]
     of_runtime = obstacle_to_start(host, (RUNTIME,), only_packages=True) if action.disruptive else None
     return obstacle_to_start(host, action.type.restarts) or of_runtime

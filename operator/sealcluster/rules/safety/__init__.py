@@ -7,8 +7,8 @@ An *activity* is what the cluster or a host is busy with, such as a restore or a
 type of action may run. An *authorisation* allows one loss on one machine, and the executor runs no destructive job without it.
 
 - May this action run during a restore, a rotation or a maintenance, or with records that may be old? `gate.py`
+- May it run beside the jobs on its host? `other_jobs.py`
 - May a host be cleaned, an etcd member removed, etcd's data replaced, or a backup deleted? `authorisations.py`
 
-The planner applies the gate to the plans of all phases. Nothing is stored: activities are derived from the records of the other topics.
-Whether the cluster can spare a host is the next question, which `rules/disruption/disruption.py` decides.
+Nothing is stored: activities are derived from the records of the other topics.
 """

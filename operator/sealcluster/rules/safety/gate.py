@@ -4,17 +4,14 @@ Each phase plans its actions as if it were alone. But an upgrade must not begin 
 on a host that a person has put into maintenance, and no file may be written from a Secret that cannot be read. If every phase checked
 all of this itself, each new operation would need an edit in every phase, and a forgotten one could break a cluster.
 
-So the planner passes every plan through this one gate. An action has a `Permit`, which names the activities (a restore, a maintenance,
+So `rules.admission` asks this one gate about every action. An action has a `Permit`, which names the activities (a restore, a maintenance,
 ...) during which it may run, and the inputs that it needs. An activity that the permit does not name holds the action back, so a new
-kind of activity is safe by default. Such an action stays in the plan with a `Wait` that tells people what it waits for, and the cluster
-is not Ready meanwhile. There is one exception: work that concerns only a host in maintenance is left out of the plan, because a
-maintenance may last for weeks.
+kind of activity is safe by default.
 
-Afterwards, `rules.disruption.disruption` decides which of the remaining actions may stop a host. Despite their name, the user's health
-checks in `spec.rollout.gates` are no part of this gate: `rules.disruption.health_gates` judges them.
+Despite their name, the user's health checks in `spec.rollout.gates` are no part of this gate: `rules.disruption.health_gates` judges them.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
@@ -27,11 +24,11 @@ from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.etcd.after_restore import is_kubeadm_config_outdated
 from sealcluster.rules.missing_inputs import image_that_may_concern_hosts
-from sealcluster.rules.names import ETCD_RESTORE, MOVE_HOSTS, POWER, PREPARE_HOSTS, PULL_IMAGES, REPLACE_AUTHORITIES
+from sealcluster.rules.names import ETCD_RESTORE, MOVE_HOSTS, POWER, PREPARE_HOSTS, PULL_IMAGES, REPLACE_AUTHORITIES, TEARDOWN
 from sealcluster.rules.power.messages import how_to_end_maintenance
 
 _END_OF: Mapping[Activity, Callable[[str], Wait]] = {
-    Activity.DELETION: lambda _host: waits.for_step("the deletion of the cluster", "teardown"),
+    Activity.DELETION: lambda _host: waits.for_step("the deletion of the cluster", TEARDOWN),
     Activity.RESTORE: lambda _host: waits.RESTORE,
     Activity.DATA_LOSS: lambda _host: waits.for_person("etcd's data to be back"),
     Activity.AFTER_RESTORE: lambda _host: waits.for_step("the restored etcd to be brought up to date", ETCD_RESTORE),
@@ -85,29 +82,18 @@ class Gate:
             return _END_OF[conflicts[0]](host)
         return None
 
-    def admit(self, plan: PhasePlan, default: Permit, permit_of: Callable[[Action], Permit], title: str) -> PhasePlan:
-        """Return the plan of a phase with a wait on each action that may not start.
+    def without_postponed(self, plan: PhasePlan, default: Permit, permit_of: Callable[[Action], Permit]) -> PhasePlan:
+        """Return the plan of a phase without postponed work, which does not count in its progress either.
 
-        Postponed work is dropped, and no longer counts in the phase's progress. `default` is the phase's own permit, by which its
-        problems are judged, and `title` names the phase in messages.
+        `default` is the phase's own permit, by which its problems are judged.
         """
-        actions = []
-        left_out = set()
-        for action in plan.actions:
-            permit = permit_of(action)
-            if self._is_postponed(permit, action.host):
-                left_out.add(action.host)
-            elif wait := self.wait_of(permit, action.host) or self._wait_for_return(permit, action):
-                actions.append(replace(action, waiting_for=wait, watch=()))
-            else:
-                actions.append(action)
-        problems = [problem for problem in plan.problems if self._is_relevant(problem, default)]
-        if self._set_aside and all(_needs_every_host(permit_of(action), action) for action in actions):
-            problems += self._maintenance_problems(actions, title)
-        total = max(plan.done, plan.total - len(left_out)) if left_out else plan.total
-        return replace(plan, actions=tuple(actions), problems=tuple(problems), total=total)
+        postponed = {each.key: each.host for each in plan.actions if self._set_aside and self._is_postponed(permit_of(each), each.host)}
+        actions = tuple(action for action in plan.actions if not postponed or action.key not in postponed)
+        problems = tuple(problem for problem in plan.problems if self._is_relevant(problem, default))
+        total = max(plan.done, plan.total - len(set(postponed.values()))) if postponed else plan.total
+        return replace(plan, actions=actions, problems=problems, total=total)
 
-    def _wait_for_return(self, permit: Permit, action: Action) -> Wait | None:
+    def wait_for_return(self, permit: Permit, action: Action) -> Wait | None:
         """Return the wait for the end of a maintenance, if work for the whole cluster waits for something on a host that is in one.
 
         What the action itself waits for will not happen there, so the status has to say that a person must end the maintenance.
@@ -129,11 +115,13 @@ class Gate:
             return False
         return problem.cluster or not self._is_postponed(default, problem.host)
 
-    def _maintenance_problems(self, actions: list[Action], title: str) -> list[Problem]:
+    def maintenance_problems(self, actions: Sequence[Action], permit_of: Callable[[Action], Permit], title: str) -> list[Problem]:
         """Return a problem for each host in maintenance, if all that is left of a phase waits for such hosts.
 
         Only a person can end that wait. Without a problem, a rotation of the CAs, for example, would seem to be in progress for ever.
         """
+        if not self._set_aside or not all(_needs_every_host(permit_of(action), action) for action in actions):
+            return []
         # Each action needs one host: its own if that is in maintenance, and otherwise the one that it waits for, if any.
         needed = {each.awaited.host if each.awaited and each.host not in self._set_aside else each.host: each for each in actions}
         if not self._set_aside.issuperset(needed):

@@ -7,18 +7,19 @@ import pytest
 from sealcluster.core.facts import JobFacts
 from sealcluster.core.journal_steps import JOIN_JOB, TASK_JOB, UPGRADE_JOB
 from sealcluster.core.paths import ETCD_MANIFEST
-from sealcluster.core.plan import Action, ActionType, Failure, PhasePlan, Problem, Stops
+from sealcluster.core.plan import Action, ActionType, Failure, Problem, Stops
 from sealcluster.core.repair.symptoms import KUBELET, Part
 from sealcluster.core.state.hosts import MAINTENANCE
 from sealcluster.core.state.power import Outage, OutageStep
 from sealcluster.core.waits import for_person
 from sealcluster.phases import certificates, rollout
-from sealcluster.rules.disruption.disruption import admit, is_stopping, reason_not_to_disrupt, reason_to_keep_quorum, third_member
+from sealcluster.rules.disruption.disruption import is_stopping, reason_not_to_disrupt, reason_to_keep_quorum, third_member
 from tables import in_words, table
 from unit.core import situations as s
 from unit.core import views
 from unit.core.drain_situations import fails_test, sick
 from unit.core.views import running_view
+from unit.rules.admitting import admit
 
 UPGRADE = Action("rollout", rollout.UPGRADE, "m2")
 RESTART = Action("certificates", certificates.RESTART_API, "m2", parallel="certificates")
@@ -116,7 +117,7 @@ def test_workers_do_not_wait_for_the_control_plane():
 
 
 def waits(view, *actions):
-    plans = admit(view, {action.phase: PhasePlan((action,)) for action in actions})
+    plans = admit(view, *actions)
     return [in_words(plan.actions[0].waiting_for) for plan in plans.values()]
 
 

@@ -6,13 +6,12 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.disruption.drain_purpose import Purpose
 from sealcluster.core.journal_steps import SETTINGS_JOB, TASK_JOB, UNDO_JOIN_JOB
 from sealcluster.core.ops import KUBELET_REFUSED
-from sealcluster.core.plan import Action, Failure, PhasePlan, Problem
+from sealcluster.core.plan import Action, Failure, Problem
 from sealcluster.core.repair.symptoms import Part
 from sealcluster.core.state.hosts import MAINTENANCE, FirstKey
 from sealcluster.core.state.removal import RemovedMachine
 from sealcluster.phases import maintenance, remove_hosts, rollout
 from sealcluster.rules import waits
-from sealcluster.rules.disruption.disruption import admit
 from sealcluster.rules.disruption.drains import Absence, Budget, absence_of, max_unavailable, repeats_drain, slot_of
 from tables import table
 from unit.core.drain_situations import (
@@ -61,6 +60,7 @@ from unit.core.situations import (
     under_way,
     unreachable,
 )
+from unit.rules.admitting import admit
 
 TAKEN_OUT, UPDATING, RESERVED, AWAITING_JOIN, DOWN, CORDONED = Absence
 ASIDE = [in_maintenance("w2"), drained("w2", MAINTENANCE)]
@@ -224,5 +224,5 @@ def test_which_action_repeats_the_drain(action, changes, repeats, slot):
 )
 def test_the_phases_of_one_pass_share_the_budget(first, changes, second_waits):
     second = Action("rollout", rollout.DRAIN, "w1", takes_slot=Purpose.UPDATE)
-    (admitted,) = admit(cluster(changes), {each.phase: PhasePlan((each,)) for each in (first, second)})["rollout"].actions
+    (admitted,) = admit(cluster(changes), first, second)["rollout"].actions
     assert (admitted.waiting_for and admitted.waiting_for.first_host) == ("w2" if second_waits else None)

@@ -6,9 +6,9 @@ from sealcluster.rules.network.firewall import (
     DEVICES,
     LABEL,
     OPEN,
-    after_opening,
     follows_cluster,
     may_be_opened,
+    opening,
     pod_ways,
     public_port,
     rules_digest,
@@ -62,8 +62,7 @@ HANDS_OFF = {"spec": {"env": {"manageFirewall": "false"}}}
 )
 def test_whether_a_firewall_is_to_be_opened(host, situation, is_due, may_be_due):
     view = view_of(BASE, {"m2": host}, situation)
-    [action] = after_opening(view, [views.action("bootstrap", host="m2")])
-    assert in_words((action.waiting_for, may_be_opened(view, view.hosts["m2"]))) == ("its firewall to open" if is_due else None, may_be_due)
+    assert (opening(view, view.hosts["m2"]), may_be_opened(view, view.hosts["m2"])) == (is_due, may_be_due)
 
 
 BUILT_IN_FLANNEL, BUILT_IN_CILIUM = {"ref": "flannel:v0.28.11"}, {"ref": "cilium:v1.20.5"}

@@ -7,9 +7,8 @@ from sealcluster.core.state.etcd import RestoreRecord
 from sealcluster.core.state.images import ImageRecord
 from sealcluster.core.state.kubeadm import InitRecord
 from sealcluster.rules.preflight.links import Demand, demands, is_new, servers
-from sealcluster.rules.preflight.reach import after_port_tests, seems_open
+from sealcluster.rules.preflight.reach import seems_open, waits_for_ports
 from tables import in_words, table
-from unit.core import views
 from unit.rules.installed import (
     API_DOWN,
     BLANK,
@@ -167,6 +166,5 @@ PREPARED_FIRST = NEW_CLUSTER | {"m1": CLAIMED | {"entry": {"preparing": True}}, 
 def test_who_waits_for_the_port_of_the_api(finding, situation, of_server, of_worker, of_its_claim):
     view = view_of(LEAVES_FIREWALL_ON, {"w1": CLAIMED}, situation)
     view = replace(view, reach={link: OPEN for link in demands(view) if link != API} | ({API: finding} if finding else {}))
-    actions = [views.action("any", host=name) for name in ("m1", "w1")]
-    waiting = (*after_port_tests(view, actions), *after_port_tests(view, actions[1:], claims=True))
-    assert in_words([action.waiting_for for action in waiting]) == [of_server, of_worker, of_its_claim]
+    ports, claims = waits_for_ports(view), waits_for_ports(view, claims=True)
+    assert in_words([ports.get("m1"), ports.get("w1"), claims.get("w1")]) == [of_server, of_worker, of_its_claim]

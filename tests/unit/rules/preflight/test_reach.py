@@ -9,9 +9,9 @@ from sealcluster.core.journal_steps import ROOTFS_PARTS_JOB
 from sealcluster.core.network.reach import Circumstances, Finding, Link, Replies, Reply
 from sealcluster.rules import waits
 from sealcluster.rules.preflight.links import demands
-from sealcluster.rules.preflight.reach import after_port_tests, check_reach, judge
+from sealcluster.rules.preflight.reach import check_reach, judge, waits_for_ports
 from tables import in_words
-from unit.core.views import CLUSTER_ID, action, host, journal, running_view, spec, view
+from unit.core.views import CLUSTER_ID, host, journal, running_view, spec, view
 
 API = Link("w1", "m1", "10.0.0.1", 6443)
 BUILT_IN = {"name": "kubernetes", "ref": "kubernetes:v1.34.4"}
@@ -32,7 +32,7 @@ def failures(here):
 
 
 def wait_of(here, name, **more):
-    return after_port_tests(here, [action("any", host=name)], **more)[0].waiting_for
+    return waits_for_ports(here, **more).get(name)
 
 
 @pytest.mark.parametrize(

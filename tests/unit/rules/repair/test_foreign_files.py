@@ -2,11 +2,12 @@
 
 from sealcluster.core.images.image_content import CONTAINERD_FILE, ContentFacts, ReplacedFile
 from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB
-from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
+from sealcluster.core.plan import Action, ActionType, Stops
 from sealcluster.core.waits import for_time
 from sealcluster.rules.repair import foreign_files as rules
 from tables import in_words, table
 from unit.core import situations as s
+from unit.rules.admitting import admit
 
 CONTAINERD, KUBELET, RUNC = "/usr/bin/containerd", "/usr/bin/kubelet", "/usr/bin/runc"
 DOCKER = (ReplacedFile(CONTAINERD, "containerd"), ReplacedFile(RUNC, "runc"))
@@ -103,5 +104,5 @@ def action(stops=Stops.NOTHING, restarts=("kubelet",), **more):
     },
 )
 def test_planned_work_waits_with_a_problem(planned, changes, is_held):
-    plan = rules.with_holds(s.cluster(changes), PhasePlan((planned,)))
+    plan = admit(s.cluster(changes), planned)[planned.phase]
     assert (in_words(plan.actions[0].waiting_for) == "the image's own files on w1", len(plan.problems)) == (is_held, int(is_held))

@@ -19,6 +19,7 @@ from sealcluster.rules.safety.gate import Gate
 from tables import in_words, table
 from unit.core.situations import INSIDE, RECORDS_IN_DOUBT, RESTORING, cluster, facts, having, in_maintenance, record
 from unit.core.views import running_view
+from unit.rules.admitting import admission
 
 WORK = Action("phase", ActionType("work", "work", Stops.NOTHING), "m2")
 NOTHING = Permit(frozenset(), frozenset())
@@ -57,7 +58,7 @@ BUSY = {
 
 def admitted(view, permit, *actions, problems=()):
     plan = PhasePlan(actions or (WORK,), problems, total=1)
-    return Gate(view).admit(plan, permit, lambda _action: permit, "working")
+    return admission(view, plan.actions, permit).plans({WORK.phase: plan})[WORK.phase]
 
 
 @pytest.mark.parametrize("activity", Activity)

@@ -6,8 +6,8 @@ import pytest
 
 from sealcluster.core.facts import JobFacts
 from sealcluster.core.plan import Action, ActionType, Stops
+from sealcluster.core.waits import WaitCause, cause_of
 from sealcluster.engine.planner import Planner
-from sealcluster.engine.scheduler import Scheduler
 from sealcluster.phases import PHASES
 from unit.core.views import spec, view
 
@@ -24,8 +24,8 @@ EXCLUSIVE = action("init-control-plane", "init", job="kubeadm-init")
 
 def blocked(view, action, running=()):
     """True if an orphaned job blocks the action. `running` are our own running actions on the host."""
-    scheduler = Scheduler(None, None, Planner(PHASES), None, None)
-    return scheduler._blocked_by_job(view, action, running)
+    admission = Planner(PHASES).admission(replace(view, running={each.queue: each for each in running}))
+    return cause_of(admission.at_start(action).waiting_for) is WaitCause.OTHER_JOB
 
 
 def cluster(*steps, state="running"):
