@@ -6,7 +6,7 @@ made by `worded` from the terms below. `rules.commands` has the commands that de
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from enum import StrEnum
 
 
@@ -21,21 +21,33 @@ class ManagedBy(StrEnum):
 
 
 class Remedy(str):
-    """The wording for an operator's users. It is a string, so that it passes wherever a plain remedy does."""
+    """A remedy with its data. It is a string, the wording for an operator's users, so that it passes wherever a plain remedy does.
+
+    An f-string drops the data, so a longer remedy is made with `worded`.
+    """
 
     for_command_line: str
     is_retried: bool
     """True if it promises that the step is retried, which a command does only while it runs."""
+    annotations: Mapping[str, str] = {}
+    """Those of the request that it proposes. `status.remedies` withdraws a request that would be refused."""
+    removed: Sequence[str] = ()
+    """Hosts that the request takes out of the spec."""
+    otherwise: str = ""
+    """The remedy without the request."""
 
-    def __new__(cls, text: str, for_command_line: str, is_retried: bool = False) -> Remedy:
-        """Attach the other wording to the text."""
+    def __new__(cls, text: str, for_command_line: str | None = None, is_retried: bool = False) -> Remedy:
+        """Attach the other wording to the text, if there is one."""
         remedy = super().__new__(cls, text)
-        remedy.for_command_line, remedy.is_retried = for_command_line, is_retried
+        remedy.for_command_line, remedy.is_retried = str(text) if for_command_line is None else for_command_line, is_retried
         return remedy
 
-    def __getnewargs__(self) -> tuple[str, str, bool]:  # type: ignore[override]  # copies need the data too
-        """Return the arguments with which `copy` and `pickle` make it again."""
-        return str(self), self.for_command_line, self.is_retried
+
+def offer(text: str, annotations: Mapping[str, str], otherwise: str, removed: Sequence[str] = ()) -> Remedy:
+    """Return a remedy that proposes a request. Every remedy whose request can be refused must be made here."""
+    remedy = Remedy(text)
+    remedy.annotations, remedy.removed, remedy.otherwise = annotations, removed, otherwise
+    return remedy
 
 
 def worded(template: str, *parts: str) -> Remedy:

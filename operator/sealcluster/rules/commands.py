@@ -1,7 +1,5 @@
 """The commands that remedies name, written for the cluster's manager. Pure."""
 
-from collections.abc import Mapping, Sequence
-
 from sealcluster.api import (
     ACKNOWLEDGE_DATA_ANNOTATION,
     ACKNOWLEDGE_LOST_ANNOTATION,
@@ -32,23 +30,6 @@ _COMMANDS = {
 """The command that stands for an annotation where no operator reads one."""
 _OPTIONS = "--overwrite --field-manager=sealcluster"
 """The options of `kubectl annotate`. Each apply of Flux removes the fields of all managers whose name begins with kubectl."""
-
-
-class Offer(str):
-    """A remedy with the request that it proposes, as data. `status.remedies` withdraws it if that would be refused."""
-
-    annotations: Mapping[str, str]
-    removed: Sequence[str]
-    """Hosts that the request takes out of the spec."""
-    otherwise: str
-    """The remedy without the request."""
-
-
-def offer(text: str, annotations: Mapping[str, str], otherwise: str, removed: Sequence[str] = ()) -> Offer:
-    """Return the remedy with this text. Every remedy whose request can be refused must be made here."""
-    remedy = Offer(text)
-    remedy.annotations, remedy.removed, remedy.otherwise = annotations, removed, otherwise
-    return remedy
 
 
 def request_command(view: ClusterView, annotation: str, value: str) -> str:

@@ -1,9 +1,10 @@
 """Find the requests in annotations that are still open, and refuse them. `core.requests` remembers what was served."""
 
+from sealcluster.api.remedies import offer
 from sealcluster.core import requests
 from sealcluster.core.plan import Action, ActionType, Stops
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.commands import offer, request_command
+from sealcluster.rules.commands import request_command
 
 REFUSE = ActionType("refuse", "record the refusal of a request", Stops.NOTHING)
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 import hashlib
 import math
 from collections.abc import Sequence
-from dataclasses import replace
 from datetime import datetime
 
 from sealcluster.api import (
@@ -31,8 +30,6 @@ from sealcluster.api import (
 )
 from sealcluster.api import Failure as FailureStatus
 from sealcluster.api.conditions import Reason
-from sealcluster.api.reasons.catalog import CATALOGUE
-from sealcluster.api.remedies import written_for
 from sealcluster.api.status import MAX_ARCH, MAX_BACKUPS, MAX_CLUSTERFILE, MAX_HOST_STATUSES, MAX_RETRY, MAX_SNAPSHOTS, MAX_VERSION
 from sealcluster.core.disruption.drain_purpose import Purpose, drained_for
 from sealcluster.core.disruption.drains import drain_of
@@ -59,6 +56,7 @@ from sealcluster.status.clusterfile import clusterfile
 from sealcluster.status.compact import compact
 from sealcluster.status.conditions import moment, phase_word, set_conditions, shorten, timestamp
 from sealcluster.status.newer_recipes import newer_recipes
+from sealcluster.status.problems import with_remedy
 from sealcluster.status.report import Report
 from sealcluster.status.requests import requests
 from sealcluster.status.runtime import last_known_runtime, runtime_status
@@ -294,8 +292,7 @@ def _failure(report: Report) -> FailureStatus | None:
     failures = report.view.failures.values()
     if failures:
         last = max(failures, key=lambda f: f.time)
-        remedy = written_for(report.view.managed_by, last.problem.remedy or CATALOGUE[last.problem.reason].remedy)
-        status = _problem(replace(last.problem, remedy=remedy), last.step, last.time)
+        status = _problem(with_remedy(report.view, last.problem), last.step, last.time)
         details = {
             "exit_code": None if last.exit_code is None else max(-INT32, min(last.exit_code, INT32)),
             "output": last.output[-8000:] or None,

@@ -3,18 +3,17 @@
 from dataclasses import replace
 
 from sealcluster.api import RESTORE_ANNOTATION, ROTATE_ENCRYPTION_KEY_ANNOTATION
-from sealcluster.api.remedies import ManagedBy
+from sealcluster.api.remedies import ManagedBy, Remedy
 from sealcluster.api.validation.spec import validate
 from sealcluster.core.safety.activities import running_restore
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.commands import Offer
 from sealcluster.rules.etcd.restore_checks import obstacle
 from sealcluster.rules.keys.encryption import reason_to_keep_key
 
 
 def acceptable(view: ClusterView, remedy: str) -> str:
     """Return the remedy, or what else helps and why its request would be refused."""
-    if not isinstance(remedy, Offer):
+    if not isinstance(remedy, Remedy) or not (remedy.annotations or remedy.removed):
         return remedy
     spec = view.spec.model_copy(update={"hosts": tuple(host for host in view.spec.hosts if host.name not in remedy.removed)})
     if spec.hosts != view.spec.hosts:

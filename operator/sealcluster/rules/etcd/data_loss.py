@@ -1,12 +1,13 @@
 """Tell people that etcd has lost its data, and how to get them back."""
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import Remedy, offer
 from sealcluster.core.etcd.data_identity import DataLoss
 from sealcluster.core.etcd.quorum import etcd_state
 from sealcluster.core.host_view import HostView, describe_missing
 from sealcluster.core.plan import Problem
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.commands import Offer, offer, repair_command
+from sealcluster.rules.commands import repair_command
 from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.etcd.data_identity import recorded_data
 from sealcluster.rules.etcd.newest_backup import utc
@@ -35,7 +36,7 @@ def _problem(view: ClusterView, host: HostView, loss: DataLoss) -> Problem:
     otherwise = "if the data are gone for good,"
     second = _remedy_without_disk(view, host)
     remedy = f"{mount}; {otherwise} {second}"
-    if isinstance(second, Offer):
+    if isinstance(second, Remedy):
         remedy = offer(remedy, second.annotations, mount)
     return Problem(Reason.ETCD_CORRUPT, text, host.name, ETCD_RESTORE, remedy, terminal=not _may_be_replaced(view, host), cluster=True)
 
@@ -59,7 +60,7 @@ def _remedy_without_disk(view: ClusterView, host: HostView) -> str:
     return remedy_for_damage(view) if has_running_survivor(view) else _choice(view, host)
 
 
-def _choice(view: ClusterView, host: HostView) -> Offer:
+def _choice(view: ClusterView, host: HostView) -> Remedy:
     """Return the ways on with the running data, the newest snapshot and the newest backup. Each discards something else."""
     running = _keep_running_data(view, host)
     ways: list[str] = [running]
@@ -73,7 +74,7 @@ def _choice(view: ClusterView, host: HostView) -> Offer:
     return offer(f"choose: {listed}", running.annotations, "")
 
 
-def _keep_running_data(view: ClusterView, host: HostView) -> Offer:
+def _keep_running_data(view: ClusterView, host: HostView) -> Remedy:
     """Return the way that makes the member's present data the cluster's. They have no date, but the host's snapshots do."""
     uid = uid_on(host)
     are_ours = bool(uid) and uid == recorded_data(view.state).uid

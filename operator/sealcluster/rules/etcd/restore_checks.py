@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, RESTORE_ANNOTATION
 from sealcluster.api.conditions import Reason
-from sealcluster.api.remedies import ManagedBy, Remedy, written_for
+from sealcluster.api.remedies import ManagedBy, Remedy, offer, written_for
 from sealcluster.core.etcd.data_identity import DataLoss
 from sealcluster.core.etcd.quorum import foreign_members, members_of_other_etcd
 from sealcluster.core.facts import Snapshot
@@ -19,7 +19,7 @@ from sealcluster.core.requests import refusal_of, unused_value
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
-from sealcluster.rules.commands import Offer, offer, restore_command
+from sealcluster.rules.commands import restore_command
 from sealcluster.rules.disruption.disruption import first_obstacle
 from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.etcd.health import members_without_host
@@ -149,13 +149,13 @@ def _data_are_ours(view: ClusterView, request: str) -> Obstacle | None:
     return None
 
 
-def offer_restore(view: ClusterView, text: str, source: str) -> Offer:
+def offer_restore(view: ClusterView, text: str, source: str) -> Remedy:
     """Return the text with the command that restores this snapshot, or these data of a member."""
     request = unused_value(view.state, RESTORE_ANNOTATION, source)
     return offer(f"{text}: {restore_command(view, request)}", {RESTORE_ANNOTATION: request}, "")
 
 
-def offer_other_data(view: ClusterView, host: HostView) -> Offer:
+def offer_other_data(view: ClusterView, host: HostView) -> Remedy:
     """Return the remedy that keeps what a member has in place of the cluster's data. Only a person knows what that is."""
     text = "only if you have filled it again, keep the running data, which discards every object that they lack"
     return offer_restore(view, text, confirmed_data(host))

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import offer
 from sealcluster.api.removals import removal_period
 from sealcluster.core.etcd.quorum import etcd_state
 from sealcluster.core.facts import ObservedMember
@@ -21,7 +22,7 @@ from sealcluster.core.state.removal import RemovedMachine
 from sealcluster.core.unknown import UNKNOWN, Answer, Unknown
 from sealcluster.core.view import ClusterView
 from sealcluster.render.fingerprint import fingerprint
-from sealcluster.rules.commands import loss_command, offer, removal_commands
+from sealcluster.rules.commands import loss_command, removal_commands
 from sealcluster.rules.hosts.missing_data import remedy_for_missing_data
 from sealcluster.rules.hosts.ownership import lacks_our_disk, ownership, replaced
 from sealcluster.rules.removal.replacements import makes_room

@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 
 from sealcluster.api import APPROVE_ANNOTATION, RESTORE_ANNOTATION, Approval, duration
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import offer
 from sealcluster.api.schedule import starts, time_zone
 from sealcluster.core.digest import digest
 from sealcluster.core.disruption.drain_purpose import drained_for
@@ -20,7 +21,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.add_ons.network_updates import has_network_update, is_network_update, is_out_of_order, network_to_approve
-from sealcluster.rules.commands import offer, request_command
+from sealcluster.rules.commands import request_command
 from sealcluster.rules.hosts.host_scripts import scripts_to_approve, task_text
 from sealcluster.rules.kubeadm.kubernetes_versions import snapshot_from
 from sealcluster.rules.names import PLAN_DIGEST_LENGTH
