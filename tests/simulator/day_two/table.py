@@ -154,6 +154,7 @@ OPERATIONS: dict[str, Operation] = {
     "missing-disk": Operation(disks.lose_disk, weight=0.5),
     "wrong-disk": Operation(disks.mount_wrong_disk, _WITH_IMAGES, weight=0.3),
     "replaced-disk": Operation(disks.replace_disk, _WITH_IMAGES, weight=0.3),
+    "full-log-disk": Operation(disks.fill_log_disk, weight=0.5),
     "moved-disk": Operation(disks.move_disk, _WITH_IMAGES, weight=0.3),
     "deleted-nodes": Operation(faults.delete_nodes, hosts=2, weight=0.5),
     "cut-link": Operation(faults.cut_link),

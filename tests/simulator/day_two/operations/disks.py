@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from sealcluster.core.facts import Disk
 from simulator.day_two.administrator import Administrator
 from simulator.day_two.lasting import Fault, names_host
 from simulator.model import data_disks, data_markers
 from simulator.model.data_disks import ETCD, IMAGES, KUBELET, RUNTIME
-from simulator.model.machine import Machine
+from simulator.model.machine import LOGS, Machine
 
 
 def _marked_directory(admin: Administrator, points: Sequence[str]) -> tuple[str, Machine, str] | None:
@@ -72,3 +73,19 @@ def is_lost(admin: Administrator, acknowledgement: str) -> bool:
         return True
     machine = admin.model.machine(acknowledgement.removeprefix("disk/").partition("@")[0])
     return all(absent is None or absent.is_dead for absent in machine.mounts.values())
+
+
+async def fill_log_disk(admin: Administrator) -> None:
+    """Let logs fill the partition that one host has for them."""
+    name = admin.any_host()
+    disks = admin.model.machine(name).hardware.disks
+    disks[LOGS] = Disk(2000, 0)
+    admin.faults.append(
+        Fault(
+            f"{LOGS} on {name} is full",
+            names_host(name),
+            lambda: disks.update({LOGS: Disk(2000, 1500)}),
+            prevents_ready=lambda: admin.is_in_service(name),
+        )
+    )
+    await admin.wait(admin.rng.choice((0, 90)))
