@@ -6,6 +6,7 @@ from dataclasses import replace
 import pytest
 
 from sealcluster.api import SNAPSHOT_ANNOTATION, SealClusterStatus
+from sealcluster.core.facts import Disk
 from sealcluster.status.builder import status_of
 from sim.simulate import cluster, simulate
 
@@ -90,7 +91,8 @@ def test_a_host_without_space_or_with_a_broken_disk_is_reported_and_keeps_its_ol
         await asyncio.sleep(15 * MINUTE)
         disturbed = disturbances(sim)
         sim.machine("m1").damages_snapshots = True
-        sim.machine("m2").files.full = True
+        disks = sim.machine("m2").hardware.disks
+        disks["/var/lib"] = Disk(100_000, 5000)  # pods still start
         report = await sim.until(lambda r: len(r.housekeeping_problems) == 2, 20 * MINUTE)
         assert {(p.reason, p.host) for p in report.housekeeping_problems} == {("SnapshotFailed", "m1"), ("SnapshotFailed", "m2")}
         assert "database is invalid" in next(p.message for p in report.housekeeping_problems if p.host == "m1")
@@ -99,7 +101,7 @@ def test_a_host_without_space_or_with_a_broken_disk_is_reported_and_keeps_its_ol
         assert {h.state.value for h in status.hosts} == {"Ready"}
         await asyncio.sleep(5 * MINUTE)
         assert numbers(sim) == [[2, 1], [2, 1], [3, 2, 1]]
-        sim.machine("m1").damages_snapshots = sim.machine("m2").files.full = False
+        sim.machine("m1").damages_snapshots, disks["/var/lib"] = False, Disk(100_000, 80_000)
         await sim.until(lambda r: not r.housekeeping_problems, 20 * MINUTE)
         assert numbers(sim)[:2] == [[3, 2, 1]] * 2
         assert disturbed == []

@@ -7,7 +7,7 @@ import pytest
 
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.conditions import Reason
-from sealcluster.core.facts import EtcdAlarm
+from sealcluster.core.facts import Disk, EtcdAlarm
 from sealcluster.core.journal_steps import DEFRAGMENT_JOB
 from sim.etcd.common import restore, snapshot, stalled
 from sim.simulate import cluster, job_runs, simulate
@@ -103,7 +103,7 @@ def test_the_only_member_is_interrupted_only_near_its_quota():
 def test_a_member_without_disk_space_holds_up_neither_the_others_nor_ready():
     async def scenario(sim):
         await sim.settled()
-        sim.machine("m1").files.full = True
+        sim.machine("m1").hardware.disks["/var/lib"] = Disk(100_000, 50)  # pods still start
         fragment(sim.kube.etcd, 500)
         told = set()
         sim.each.append(lambda report: told.update(problem.reason for problem in report.housekeeping_problems))

@@ -66,7 +66,7 @@ async def take_snapshot(run: Execution, op: TakeSnapshot) -> None:
         raise Failed(69, "taking a snapshot of etcd: etcd does not run on this host")
     if not op.urgent:
         _compare_members(run)
-    if machine.files.full:
+    if (disk := machine.disks()["/var/lib"]).free < disk.total / 10:
         raise Failed(73, "taking a snapshot of etcd: a tenth of the disk must stay free for etcd")
     taken = run.now
     mark = planes.etcd_of(machine, kube).mark(taken)
@@ -168,8 +168,8 @@ def _answering_member(run: Execution, doing: str) -> tuple[EtcdCluster, Member]:
 async def defragment(run: Execution, op: DefragmentEtcd) -> None:
     """Compact and defragment. It is a violation if another member is being defragmented."""
     etcd, member = _answering_member(run, "defragmenting etcd")
-    if run.machine.files.full:
-        raise Failed(73, f"defragmenting etcd: it needs {(op.used >> 20) + 64} MiB in /var/lib/etcd for a while")
+    if run.machine.disks()["/var/lib"].free < (needed := (op.used >> 20) + 64):
+        raise Failed(73, f"defragmenting etcd: it needs {needed} MiB in /var/lib/etcd for a while")
     if busy := [other.name for other in etcd.members.values() if other.busy_until > run.now and etcd.alive(other)]:
         run.model.violate(f"{run.machine.name}: etcd is defragmented here and on {busy[0]} at once")
     if op.compact:
