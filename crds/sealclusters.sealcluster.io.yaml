@@ -1877,12 +1877,16 @@ spec:
                         that selects nothing, or cannot be read, is closed.
                       properties:
                         builtIn:
-                          description: 'Applications: the workloads whose pods were moved by the drains for an update must
-                            be as available as before. Otherwise no further host is drained for its update, and the cluster
-                            is not Ready. Besides it, the entry can only have settle.'
+                          description: 'Applications: tunes the gate that every cluster has. The workloads that had pods on
+                            the hosts of a rollout must be as available as before. Otherwise no further host is drained for
+                            its update, and the cluster is not Ready. Besides it, the entry can only have settle and enabled.'
                           enum:
                           - Applications
                           type: string
+                        enabled:
+                          type: boolean
+                          description: 'With builtIn: false turns that gate off. A drain still keeps the last working pod
+                            of a workload with several replicas. Default: true.'
                         apiVersion:
                           maxLength: 253
                           type: string
@@ -1983,11 +1987,14 @@ spec:
                         message: is required, such as Deployment, unless builtIn is set
                         rule: has(self.builtIn) || has(self.kind)
                       - fieldPath: .builtIn
-                        message: 'finds its objects by itself and can only have settle: move the other fields to an entry
-                          of their own'
+                        message: 'finds its objects by itself and can only have settle and enabled: move the other fields
+                          to an entry of their own'
                         rule: '!has(self.builtIn) || !(has(self.apiVersion) || has(self.kind) || has(self.__namespace__) ||
                           has(self.name) || has(self.selector) || has(self.condition) || has(self.field) || has(self.values)
                           || has(self.equalsField) || has(self.heartbeat))'
+                      - fieldPath: .enabled
+                        message: 'is only for builtIn: to turn a gate for objects off, remove its entry'
+                        rule: has(self.builtIn) || !has(self.enabled)
                       - message: 'must say what is true of healthy objects: set condition, field or both'
                         rule: has(self.builtIn) || has(self.condition) || has(self.field)
                       - fieldPath: .field
@@ -2000,8 +2007,8 @@ spec:
                     type: array
                     description: 'Objects of the cluster that must be healthy before the next host is drained for an update,
                       a reboot, its maintenance or its removal, such as the volumes of a replicated storage. With such gates,
-                      these hosts go one at a time. Repairs and renewals of certificates do not wait. The entry builtIn: Applications
-                      holds only updates, and leaves the number of hosts to maxUnavailable.'
+                      these hosts go one at a time. Repairs and renewals of certificates do not wait. The gate for applications
+                      needs no entry: builtIn: Applications only tunes it.'
                   hold:
                     additionalProperties:
                       maxLength: 63

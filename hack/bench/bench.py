@@ -168,11 +168,7 @@ def run_product(contender: Contender, masters: int, workers: int, *, timeline: b
 def run_upgrade(contender: Contender, masters: int, workers: int, *, timeline: bool) -> dict[str, float]:
     """Returns the seconds from the edit of the image's reference to Ready, and what that took. Prints the critical path to stderr."""
     with set_up([n for part in names(masters, workers) for n in part], contender) as setup:
-        # New clusters wait for their applications. The last release cannot.
-        is_work_tree = contender.settings["PYTHONPATH"] == str(ROOT / "operator")
-        gates = {"rollout": {"gates": [{"builtIn": "Applications"}]}} if is_work_tree else {}
         document = _document(setup.lab, setup.registry, masters, workers, OLDER)
-        document["spec"] |= gates
         setup.apply(document)
         setup.restart()  # the process counts its work from its start
         _first_pass(setup.home, masters + workers)

@@ -384,6 +384,9 @@ class _CountedWorkload:
     async def pods_on(self, node: str) -> list[Object]:
         return await self._effects.read(lambda: self._inner.pods_on(node))
 
+    async def daemon_pods_on(self, node: str) -> list[Object]:
+        return await self._effects.read(lambda: self._inner.daemon_pods_on(node))
+
     async def free_node(self, name: str, uid: str, value: str = OFF_FOR_GOOD) -> Remains:
         return await self._effects.change(f"workload: free {name}", lambda: self._inner.free_node(name, uid, value))
 

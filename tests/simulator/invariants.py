@@ -132,6 +132,8 @@ def check(sim: Simulation, report: Report) -> None:
         sim.model.violate(silence)
     for refusal in refused_tokens(sim.model, report.view.state.cluster_id, ready=report.ready):
         sim.model.violate(refusal)
+    for outage in sim.workloads.applications.outages(report) if sim.workloads.applications else ():
+        sim.model.violate(outage)
     check_versions(sim.model, report.view.state.cluster_id)
     owners: dict[str, set[str]] = {}
     for machine in sim.model.machines.values():

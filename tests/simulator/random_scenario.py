@@ -49,6 +49,7 @@ def run(seed: int, *, upgrade: bool = False, secrets: bool = False) -> tuple[Out
             sim.start()
             if upgrade:
                 await sim.until(ready, PATIENCE)
+                await upgrades.start_workloads(sim, seed)
                 await _upgrade(sim, seed, after, plan, counts)
             else:
                 counts.update(await inject(sim, plan))

@@ -14,6 +14,7 @@ from sealcluster.core.images.resolved import version_numbers
 from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB
 from sealcluster.rules.registry.distribute_registry import REGISTRY_JOB
 from simulator import invariants, specs
+from simulator.model.applications import Applications
 from simulator.model.control_plane import api_server_version, kubelet_version
 from simulator.model.images import FAR, NEWER
 from simulator.model.kube import ModelKube
@@ -41,6 +42,15 @@ def drawn(seed: int, before: SealClusterSpec) -> SealClusterSpec:
         rollout |= {"windows": WINDOWS}
     more = {"rollout": rollout} | ({"configs": [CONFIG]} if rng.random() < 0.3 else {})
     return SealClusterSpec.model_validate(specs.upgraded(before, newer).dump() | more)
+
+
+async def start_workloads(sim: Simulation, seed: int) -> None:
+    """In half of the scenarios, the cluster runs workloads with several replicas."""
+    rng, kube = random.Random(f"workloads/{seed}"), sim.model.kube_of(sim.state_id())
+    if kube is not None and rng.random() < 0.5:
+        sim.workloads.applications = Applications(sim.model, kube)
+        sim.workloads.applications.add_random(rng)
+        await asyncio.sleep(120)
 
 
 async def change_of_mind(sim: Simulation, seed: int, before: SealClusterSpec) -> None:
@@ -92,8 +102,10 @@ class Watcher:
         """Since when each etcd member is down, by machine."""
         self._seen: set[tuple[str, str, str, int]] = set()
         self._cordoned: set[str] = set()
+        self._emptied: set[str] = set()
         self.drains: Counter[str] = Counter()
-        """How often each node was cordoned."""
+        """How often each node was cordoned, without the drains that were given up to make room for the last replica on another one."""
+        self._was_short_of_room = False
         self.lowers_max_pods_after_restore = False
         """True if a rollback also takes back `maxPods`. That needs a drain, and settings can change only after the rollback's restore."""
         self._writes = 0
@@ -127,6 +139,10 @@ class Watcher:
         self._writes = kube.writes
         cordoned = {node.name for node in kube.nodes.values() if node.cordoned}
         self.drains.update(cordoned - self._cordoned)
+        if self._was_short_of_room:
+            self.drains.subtract(self._cordoned - cordoned - self._emptied)
+        self._emptied = {name for name in cordoned if kube.nodes[name].is_drained}
+        self._was_short_of_room = len(cordoned) > 1 and bool((apps := self._sim.workloads.applications) and apps.is_short_of_room())
         if len(cordoned) > int(self._specs[-1].rollout.max_unavailable):
             self._sim.model.violate(f"drained at the same time: {', '.join(sorted(cordoned))}")
         self._cordoned = cordoned

@@ -77,8 +77,8 @@ APPROVE_ANNOTATION = f"{GROUP}/approve"
 """Digest of the updates that a person approves, if `spec.rollout.approval` is Manual."""
 
 ACCEPT_UNAVAILABLE_ANNOTATION = f"{GROUP}/accept-unavailable"
-"""The value that the reason GateClosed names: the rollout goes on although these workloads may lose all their pods. It is valid for no other
-workload and no later rollout."""
+"""The value that the reason GateClosed or DrainBlocked names: the work goes on although these workloads may lose all their pods. It is valid
+for no other workload and no later rollout."""
 
 APPROVE_REMOVAL_ANNOTATION = f"{GROUP}/approve-removal"
 """The value of status.removal.digest: these hosts may be drained and reset. Each value is valid only once."""

@@ -7,7 +7,7 @@ from pydantic import Field, StringConstraints
 
 from sealcluster.api.base import ApiModel, Rule
 from sealcluster.api.messages import matching
-from sealcluster.api.scalars import DnsLabel, DnsName, Duration
+from sealcluster.api.scalars import DnsLabel, DnsName, Duration, Flag
 
 _LABEL_KEY = r"[A-Za-z0-9][-A-Za-z0-9_./]*"
 _LABEL_VALUE = r"[-A-Za-z0-9_.]*"
@@ -37,8 +37,11 @@ class Gate(ApiModel):
     """A built-in gate, or objects of the cluster and what must be true of each of them. A gate that selects nothing, or cannot be read, is closed."""
 
     built_in: BuiltInGate | None = None
-    """Applications: the workloads whose pods were moved by the drains for an update must be as available as before. Otherwise no further host is
-    drained for its update, and the cluster is not Ready. Besides it, the entry can only have settle."""
+    """Applications: tunes the gate that every cluster has. The workloads that had pods on the hosts of a rollout must be as available as before.
+    Otherwise no further host is drained for its update, and the cluster is not Ready. Besides it, the entry can only have settle and enabled."""
+
+    enabled: Flag | None = None
+    """With builtIn: false turns that gate off. A drain still keeps the last working pod of a workload with several replicas. Default: true."""
 
     api_version: (
         Annotated[
@@ -112,8 +115,14 @@ class Gate(ApiModel):
             # CEL reserves the word namespace.
             f"!has(self.builtIn) || !({' || '.join(f'has(self.{name})' for name in _OF_OBJECTS)})".replace("namespace", "__namespace__"),
             lambda gate: gate.built_in is None or all(gate.dump().get(name) is None for name in _OF_OBJECTS),
-            "finds its objects by itself and can only have settle: move the other fields to an entry of their own",
+            "finds its objects by itself and can only have settle and enabled: move the other fields to an entry of their own",
             "builtIn",
+        ),
+        Rule(
+            "has(self.builtIn) || !has(self.enabled)",
+            lambda gate: gate.built_in is not None or gate.enabled is None,
+            "is only for builtIn: to turn a gate for objects off, remove its entry",
+            "enabled",
         ),
         Rule(
             "has(self.builtIn) || has(self.condition) || has(self.field)",

@@ -182,7 +182,7 @@ class Rollout(ApiModel):
     gates: Annotated[tuple[Gate, ...], Field(max_length=16)] | None = None
     """Objects of the cluster that must be healthy before the next host is drained for an update, a reboot, its maintenance or its removal, such as
     the volumes of a replicated storage. With such gates, these hosts go one at a time. Repairs and renewals of certificates do not wait.
-    The entry builtIn: Applications holds only updates, and leaves the number of hosts to maxUnavailable."""
+    The gate for applications needs no entry: builtIn: Applications only tunes it."""
 
     hold: Labels | None = None
     """Labels that select the workers to hold back, as in a nodeSelector: a worker must have them all in spec.hosts. Held workers keep their pods,
@@ -235,8 +235,8 @@ class Rollout(ApiModel):
         return bool(self.hold) and host.has_labels(self.hold or {})
 
     @property
-    def application_gate(self) -> Gate | None:
-        """The built-in gate that waits for the applications, if there is one."""
+    def built_in_gate(self) -> Gate | None:
+        """The entry that tunes the gate for applications, if there is one."""
         return next((gate for gate in self.gates or () if gate.built_in is not None), None)
 
     @property

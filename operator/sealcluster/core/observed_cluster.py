@@ -153,6 +153,8 @@ class ObservedCluster:
     """Leaving nodes that were seen without pods."""
     differences: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """By cleaned host: what differs from its state before the claim, such as ``/etc/fstab (changed)``."""
+    evicted_last_replicas: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """By host: the workloads that have lost their last pod in its latest drain, because no other host could run them."""
     ca_hash: str = ""
     kubeconfig: str | None = field(default=None, repr=False)
     """Content of the Secret `<name>-kubeconfig`."""

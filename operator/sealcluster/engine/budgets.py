@@ -18,10 +18,11 @@ All take part at once, because they serve one another only while they download.
 
 
 class Budgets:
-    """The semaphores for observations, for uploads, for downloads between hosts, and for all other actions."""
+    """The semaphores for observations, for uploads, for downloads between hosts and for all other actions, and the lock for evictions."""
 
     def __init__(self) -> None:
         self.observe = asyncio.Semaphore(HOSTS)
+        self.evict = asyncio.Lock()
         self._upload = asyncio.Semaphore(UPLOADS)
         self._download = asyncio.Semaphore(DOWNLOADS)
         self._other = asyncio.Semaphore(HOSTS)

@@ -62,6 +62,7 @@ from sealcluster.rules.etcd.backup_places import COPY
 from sealcluster.rules.records.running_spec import as_running_spec
 from sealcluster.rules.removal.host_removal import acknowledgements, out_of_reach
 from sealcluster.rules.removal.removal_approval import with_approval_spent
+from sealcluster.rules.rollout.last_replicas import awaits_replicas
 from sealcluster.rules.safety.gate import Gate
 from sealcluster.status.problems import all_problems
 from sealcluster.status.report import Report, make_report
@@ -418,7 +419,7 @@ class Engine:
         self._observer.to_drain = _hosts_to_drain(plans)
         causes = {cause_of(action.waiting_for) for action in all_actions(plans)}
         self._watch_gates(view, needed=WaitCause.OBJECT_GATES in causes and not view.spec.paused)
-        self._observer.applications.is_awaited = WaitCause.APPLICATION_GATE in causes
+        self._observer.applications.is_awaited = WaitCause.APPLICATION_GATE in causes or awaits_replicas(view)
         self._scheduler.cancel_obsolete(view)
         plans = _without_housekeeping(self._scheduler.start(view, plans))
         if self._scheduler.changing:

@@ -66,6 +66,7 @@ class Knowledge:
     observations: dict[str, Observation] = field(default_factory=dict)
     drained: set[str] = field(default_factory=set)
     differences: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    evicted_last_replicas: dict[str, tuple[str, ...]] = field(default_factory=dict)
 
     # Written by `RecordObserver`.
     pki: PKI | None = None
@@ -273,6 +274,7 @@ class Knowledge:
             deleting=self.in_force.deleting,
             drained=frozenset(self.drained),
             differences=dict(self.differences),
+            evicted_last_replicas=dict(self.evicted_last_replicas),
             ca_hash=self.ports.certs.ca_hash(self.pki) if self.pki else "",
             config_texts=dict(self.config_texts),
             rootfs_digest=known_rootfs_digest,

@@ -248,6 +248,8 @@ class Scheduler:
             observer.ports.token,
             observer.hosts.note_drained,
             remember_differences,
+            observer.hosts.note_last_replicas,
+            observer.budgets.evict,
         )
 
 

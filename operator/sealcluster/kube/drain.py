@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from sealcluster.core.objects import Object, field_at, printable, short_list
+from sealcluster.core.objects import Object, printable, short_list
 from sealcluster.core.paths import OPERATOR_NAMESPACE
 from sealcluster.core.ports import DrainPods
 from sealcluster.kube.client import KubeClient
@@ -18,8 +18,6 @@ OWN_OPERATOR = "sealcluster.io/self-managed"
 """Annotation of the pods of an operator that manages the cluster in which it runs: `alone` or `replicated`."""
 MAX_CONCURRENT = 8
 """Maximum number of concurrent evictions."""
-_REVISION_LABELS = ("pod-template-hash", "controller-revision-hash")
-"""The replicas of a Deployment or a StatefulSet share one of these labels."""
 
 
 def needs_eviction(pod: Mapping[str, Any]) -> bool:
@@ -32,7 +30,16 @@ def needs_eviction(pod: Mapping[str, Any]) -> bool:
         return False
     if MIRROR in (metadata.get("annotations") or {}) or (pod.get("status") or {}).get("phase") in {"Succeeded", "Failed"}:
         return False
-    return not any(owner.get("controller") and owner.get("kind") == "DaemonSet" for owner in metadata.get("ownerReferences") or ())
+    return not _is_daemon(pod)
+
+
+def _is_daemon(pod: Mapping[str, Any]) -> bool:
+    return any(owner.get("controller") and owner.get("kind") == "DaemonSet" for owner in pod["metadata"].get("ownerReferences") or ())
+
+
+async def daemon_pods_on(client: KubeClient, node: str) -> list[Object]:
+    """Return the pods that DaemonSets have on this Node."""
+    return [pod async for pod in client.pages(PODS, fields=f"spec.nodeName={node}") if _is_daemon(pod)]
 
 
 def _own_operator(pod: Mapping[str, Any]) -> str:
@@ -66,36 +73,6 @@ def slowest_pod(pods: Sequence[Object]) -> str:
     return text
 
 
-def last_replica(leaving: Sequence[Object], replicas: Sequence[Object]) -> str | None:
-    """Return the UID of the pod among `leaving` that must serve until another of the workload's `replicas` is Ready, if there is one."""
-    uids = {pod["metadata"]["uid"] for pod in leaving}
-    ready = [pod["metadata"]["uid"] for pod in replicas if _serves(pod)]
-    with_a_place = [pod for pod in replicas if needs_eviction(pod) and _condition(pod, "PodScheduled") != "False"]
-    return min(ready) if ready and uids.issuperset(ready) and len(with_a_place) > 1 else None
-
-
-def _serves(pod: Object) -> bool:
-    return _condition(pod, "Ready") == "True" and not pod["metadata"].get("deletionTimestamp")
-
-
-def _condition(pod: Object, kind: str) -> str:
-    return next((each["status"] for each in field_at(pod, "status", "conditions") or () if each["type"] == kind), "")
-
-
-async def _last_replicas(client: KubeClient, leaving: Sequence[Object]) -> set[str]:
-    """Return the UIDs of those pods without which a workload with several replicas would have no Ready one."""
-    workloads: set[tuple[str, str]] = set()
-    for pod in filter(_serves, leaving):
-        labels = pod["metadata"].get("labels") or {}
-        workloads.update((pod["metadata"]["namespace"], f"{key}={labels[key]}") for key in _REVISION_LABELS if key in labels)
-    last = set()
-    for namespace, selector in sorted(workloads):
-        replicas = [pod async for pod in client.pages(PODS, namespace, labels=selector)]
-        if uid := last_replica(leaving, replicas):
-            last.add(uid)
-    return last
-
-
 async def evict_round(
     client: KubeClient, node: str, *, force: bool = False, empty_dir: bool = True, dry_run: bool = False, pods: DrainPods | None = None
 ) -> tuple[int, tuple[str, ...]]:
@@ -104,14 +81,11 @@ async def evict_round(
     With `dry_run`, all pods stay.
     """
     found = [pod async for pod in client.pages(PODS, fields=f"spec.nodeName={node}") if needs_eviction(pod)]
-    spared: set[str] = set()
+    spared = pods.spared if pods is not None else frozenset()
     if pods is not None:
         if pods.uids is None:
             pods.uids = frozenset(pod["metadata"]["uid"] for pod in found)
         found = [pod for pod in found if pod["metadata"]["uid"] in pods.uids]
-        if pods.spares_last_replicas:
-            spared = await _last_replicas(client, found)
-        pods.has_spared = bool(spared)
         pods.slowest = slowest_pod(found)
     limit = asyncio.Semaphore(MAX_CONCURRENT)
 

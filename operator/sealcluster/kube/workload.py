@@ -29,7 +29,7 @@ from sealcluster.kube.canary import write_canary
 from sealcluster.kube.client import KubeClient, on_conflict
 from sealcluster.kube.deprecated_apis import requested_apis
 from sealcluster.kube.dns import DnsPlacement, move_pod
-from sealcluster.kube.drain import evict_round
+from sealcluster.kube.drain import daemon_pods_on, evict_round
 from sealcluster.kube.errors import Conflict, NotFound, Unavailable
 from sealcluster.kube.kubelets import KUBELET_SECONDS, kubelet_error
 from sealcluster.kube.leader_leases import leader_leases, lease_refusal, pod_refusal
@@ -230,6 +230,9 @@ class KubeWorkload:
 
     async def pods_on(self, node: str) -> list[Object]:
         return list(await self._call(lambda client: pods_on(client, node)))
+
+    async def daemon_pods_on(self, node: str) -> list[Object]:
+        return await self._call(lambda client: daemon_pods_on(client, node))
 
     @_with_client
     @on_conflict(PATCH_ATTEMPTS)

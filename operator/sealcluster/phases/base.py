@@ -13,6 +13,7 @@ A phase declares, as attributes of its class, everything that the engine, status
 a list of special phases.
 """
 
+import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -178,6 +179,10 @@ class Context:
     """Record that a node was seen empty. A new operator drains it again, which does nothing."""
     remember_differences: Callable[[str, Sequence[str]], None]
     """Record what differs on a cleaned host from its state before the claim. People read it; nothing waits for it."""
+    remember_last_replicas: Callable[[str, Sequence[str]], None]
+    """Record the workloads that lose their last pod in a host's drain. People read that too."""
+    evicting: asyncio.Lock
+    """A drain holds it from its look at the workloads until it has evicted their pods."""
 
 
 class Phase(ABC):

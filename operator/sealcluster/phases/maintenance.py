@@ -4,6 +4,8 @@ The state record names the hosts that were drained, because a person may switch 
 it finds them drained, brings what they have missed, and uncordons them.
 """
 
+from dataclasses import replace
+
 from sealcluster.api.status import HostState
 from sealcluster.core.disruption.drain_purpose import Purpose
 from sealcluster.core.disruption.drains import drain_of
@@ -13,10 +15,12 @@ from sealcluster.core.safety.activities import Activity
 from sealcluster.core.safety.permits import OUT_OF_SERVICE, UPKEEP
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
-from sealcluster.phases.steps.drains import take_out
+from sealcluster.phases.steps.drains import take_out, uncordon
 from sealcluster.rules.names import REACHABLE_API_SERVER
+from sealcluster.rules.rollout.last_replicas import update_before_drain
 
 DRAIN = ActionType("drain", "drain for maintenance", Stops.HOST)
+UNCORDON = ActionType("uncordon", "uncordon", Stops.NOTHING)
 
 
 class Maintenance(Phase):
@@ -38,15 +42,21 @@ class Maintenance(Phase):
         undrained = [host for host in hosts if view.node(host) is not None and not drain_of(view, host).holds_for(Purpose.MAINTENANCE)]
         why = "the spec puts it into maintenance"
         wait = REACHABLE_API_SERVER if view.leader is None or not view.cluster.reachable else None
-        actions = (
-            Action(self.name, DRAIN, host.name, why=why, waiting_for=wait, drains=True, gated=True, takes_slot=Purpose.MAINTENANCE)
-            for host in undrained
-        )
+        actions = []
+        for host in undrained:
+            update = update_before_drain(view, host)
+            if update is not None and drain_of(view, host).has_planned_cordon:
+                actions.append(Action(self.name, UNCORDON, host.name, why="an update goes first", waiting_for=wait))
+            drain = Action(self.name, DRAIN, host.name, why=why, drains=True, gated=True, takes_slot=Purpose.MAINTENANCE)
+            actions.append(replace(drain, waiting_for=wait or update))
         return PhasePlan(tuple(actions), done=len(hosts) - len(undrained), total=len(hosts))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
-        """Cordon and drain the Node, and record that. Nothing runs on the host itself."""
-        await take_out(context, view, action, Purpose.MAINTENANCE)
+        """Cordon and drain the Node and record that, or let it take pods until an update is done. Nothing runs on the host itself."""
+        if action.type is UNCORDON:
+            await uncordon(context, view.hosts[action.host])
+        else:
+            await take_out(context, view, action, Purpose.MAINTENANCE)
 
 
 def _may_have_pods(view: ClusterView, host: HostView) -> bool:

@@ -74,6 +74,7 @@ from sealcluster.rules.removal.lost_claims import with_claims_left_behind, with_
 from sealcluster.rules.removal.reinstallation import confirmed_hosts, refuted_hosts, sign_of_life, with_confirmation
 from sealcluster.rules.removal.removal_guards import clients_guard, quorum_guard, reason_to_stay, replacement_guard
 from sealcluster.rules.repair.treatment import is_asked_to_rejoin
+from sealcluster.rules.rollout.last_replicas import update_before_drain
 from sealcluster.rules.safety import authorisations
 
 _REMOVING = HOST_WORK.also_during(Activity.REMOVAL, Activity.OUTAGE)
@@ -171,7 +172,8 @@ class RemoveHosts(Phase):
                 continue
             step = self._next_step(view, host, is_lost=is_lost)
             is_held = isinstance(step, Problem) or step.waiting_for is not None
-            if is_held and has_abandoned_drain(view, host):
+            gives_way = update_before_drain(view, host) is not None and drain_of(view, host).has_planned_cordon
+            if is_held and (gives_way or has_abandoned_drain(view, host)):
                 actions.append(Action(self.name, UNCORDON, host.name, why="its removal begins later"))
             if isinstance(step, Problem):
                 problems.append(step)
@@ -383,6 +385,8 @@ class RemoveHosts(Phase):
         if _has_yet_to_begin(host):
             return RemovalStep(BEGIN)
         node = view.node(host)
+        if node is not None and (update := update_before_drain(view, host)):
+            return RemovalStep(DRAIN, update)
         if node is not None and not node.unschedulable:
             return RemovalStep(CORDON)
         if node is not None and Purpose.REMOVAL not in drain_of(view, host).purposes:

@@ -24,6 +24,7 @@ from sealcluster.rules.repair.image_drift import foreign_binaries, lowered_limit
 from sealcluster.rules.repair.repair_halt import halt_warnings
 from sealcluster.rules.rollout.flag_check import unchecked_flags
 from sealcluster.rules.rollout.held_workers import hold_warnings
+from sealcluster.rules.rollout.last_replicas import outage_warnings
 from sealcluster.rules.rollout.removed_apis import removed_apis
 from sealcluster.rules.rotation.retired_keys import retired_key_warnings
 from sealcluster.rules.versions.end_of_life import age_warnings
@@ -51,6 +52,7 @@ def _warnings(view: ClusterView) -> Iterator[str]:
     yield from power_warnings(view)
     yield from halt_warnings(view)
     yield from hold_warnings(view)
+    yield from outage_warnings(view)
     yield from clock_warnings(view)
     yield from age_warnings(view)
     yield from unsafe_etcd(view)

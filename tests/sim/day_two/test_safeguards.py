@@ -157,7 +157,7 @@ SAFEGUARDS = {
         "has deleted the PersistentVolumeClaim",
     ),
     "a rollout waits for the applications that it has moved": Safeguard(
-        {"phases.steps.applications.workload_of": nothing},
+        {"core.rollout.applications.workload_of": nothing},
         "1+1 plain outside-operator 1 applications,harmful-script",
         "Ready although the rollout has broken the application shop",
     ),

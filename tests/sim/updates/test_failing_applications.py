@@ -13,7 +13,7 @@ from simulator.model.applications import Application, Applications
 from simulator.model.control_plane import kubelet_version
 
 HOSTS = ("m1", "w1", "w2", "w3")
-GATED = {"gates": [{"builtIn": "Applications"}]}
+NO_GATE = {"gates": [{"builtIn": "Applications", "enabled": False}]}
 FAULT = "/etc/breaks-the-shop"
 BREAKS, CURES = f"touch {FAULT}", f"rm {FAULT}"
 MINUTE = 60.0
@@ -23,8 +23,8 @@ def is_broken(machine):
     return machine.files.exists(FAULT)
 
 
-def with_script(script, hosts=HOSTS, rollout=GATED):
-    return cluster(*hosts, rollout=rollout, hostScripts=[{"name": "tune", "script": script}])
+def with_script(script, hosts=HOSTS, rollout=None):
+    return cluster(*hosts, rollout=rollout or {}, hostScripts=[{"name": "tune", "script": script}])
 
 
 async def install(sim, app, *nodes):
@@ -66,15 +66,15 @@ def test_a_script_that_breaks_an_application_stops_the_rollout_until_it_is_corre
         await sim.apply(with_script(CURES, ("m1", "w3", "w2", "w1")), 20 * MINUTE)
         assert (apps.working(shop), bool(sim.management.history[-1].moved)) == (3, False)
 
-    simulate(cluster(*HOSTS, rollout=GATED), scenario)
+    simulate(cluster(*HOSTS), scenario)
 
 
 @pytest.mark.thorough
-def test_without_the_gate_the_rollout_takes_the_application_down():
+def test_without_the_gate_the_rollout_goes_on_although_an_application_fails():
     async def scenario(sim):
         await sim.settled()
-        await install(sim, Application("shop", 3, fails_on=is_broken), "w1", "w2", "w3")
-        await sim.apply(with_script(f"{BREAKS}; sleep 60", rollout={}))
+        await install(sim, Application("shop", 1, fails_on=is_broken, pinned_to="w1"), "w1")
+        await sim.apply(with_script(f"{BREAKS}; sleep 60", rollout=NO_GATE))
 
     with pytest.raises(AssertionError, match="w3 is drained although the rollout has broken the application shop"):
         simulate(cluster(*HOSTS), scenario)
@@ -96,14 +96,38 @@ def test_a_pod_with_a_local_volume_is_judged_when_its_host_is_back_and_a_person_
         await sim.until(lambda report: report.blocked, 20 * MINUTE)
         assert broken_workers(sim) == ["w1"]
 
-    simulate(cluster(*HOSTS, rollout=GATED), scenario)
+    simulate(cluster(*HOSTS), scenario)
+
+
+@pytest.mark.thorough
+def test_a_daemon_set_that_fails_on_the_first_updated_worker_stops_the_rollout_until_the_script_is_corrected():
+    async def scenario(sim):
+        await sim.settled()
+        apps = await install(sim, ingress := Application("ingress", kind="DaemonSet", fails_on=is_broken))
+        message = await stopped(sim, with_script(BREAKS))
+        assert ("DaemonSet default/ingress has 0 of 1 pods available on w1" in message, broken_workers(sim)) == (True, ["w1"])
+        await sim.apply(with_script(CURES), 20 * MINUTE)
+        assert apps.working(ingress) == 3
+
+    simulate(cluster(*HOSTS), scenario)
+
+
+@pytest.mark.thorough
+def test_a_pod_that_crashes_within_its_min_ready_seconds_never_counts():
+    async def scenario(sim):
+        await sim.settled()
+        await install(sim, Application("db", 1, "StatefulSet", is_broken, pinned_to="w1", runs_for=40, min_ready=50), "w1")
+        await stopped(sim, with_script(BREAKS))
+        assert broken_workers(sim) == ["w1"]
+
+    simulate(cluster(*HOSTS), scenario)
 
 
 @pytest.mark.thorough
 def test_a_drain_that_the_broken_application_blocks_gives_way_to_the_cure():
     def on_workers(script):
         hosts = [{**row, "labels": {"pool": "web"}} if row["name"] != "m1" else row for row in rows(*HOSTS[:3])]
-        return specs.spec(hosts=hosts, rollout=GATED, hostScripts=[{"name": "tune", "hostSelector": {"pool": "web"}, "script": script}])
+        return specs.spec(hosts=hosts, hostScripts=[{"name": "tune", "hostSelector": {"pool": "web"}, "script": script}])
 
     async def scenario(sim):
         await sim.settled()
@@ -115,7 +139,7 @@ def test_a_drain_that_the_broken_application_blocks_gives_way_to_the_cure():
         await sim.apply(on_workers(CURES), 20 * MINUTE)
         assert apps.working(shop) == 2
 
-    simulate(cluster(*HOSTS[:3], rollout=GATED), scenario)
+    simulate(cluster(*HOSTS[:3]), scenario)
 
 
 @pytest.mark.thorough
@@ -126,7 +150,7 @@ def test_a_cluster_is_not_ready_after_its_only_worker_has_broken_the_application
         assert "(no host is left to update)" in await stopped(sim, with_script(BREAKS, HOSTS[:2]))
         await sim.apply(with_script(CURES, HOSTS[:2]), 20 * MINUTE)
 
-    simulate(cluster(*HOSTS[:2], rollout=GATED), scenario)
+    simulate(cluster(*HOSTS[:2]), scenario)
 
 
 @pytest.mark.thorough
@@ -150,7 +174,7 @@ def test_what_the_rollout_has_not_broken_holds_nothing(case):
         await sim.settled(20 * MINUTE)
         assert broken_workers(sim) == ["w1", "w2", "w3"]
 
-    simulate(cluster(*HOSTS, rollout=GATED), scenario)
+    simulate(cluster(*HOSTS), scenario)
 
 
 @pytest.mark.thorough
@@ -166,7 +190,7 @@ def test_a_stopped_rollout_holds_no_removal_and_the_cure_reaches_a_host_that_has
         await sim.apply(with_script(CURES, later), 30 * MINUTE)
         assert apps.working(shop) == 3
 
-    simulate(cluster(*HOSTS, rollout=GATED), scenario)
+    simulate(cluster(*HOSTS), scenario)
 
 
 def test_the_stop_names_a_held_worker_that_the_correction_does_not_reach():
@@ -174,12 +198,12 @@ def test_the_stop_names_a_held_worker_that_the_correction_does_not_reach():
         await sim.settled()
         await install(sim, Application("shop", fails_on=is_broken), "w1", "w1")
         await stopped(sim, with_script(BREAKS, HOSTS[:2]))
-        held = with_script(CURES, HOSTS[:2], GATED | {"hold": {"stage": "later"}}).dump()
+        held = with_script(CURES, HOSTS[:2], {"hold": {"stage": "later"}}).dump()
         held["hosts"][1]["labels"] = {"stage": "later"}
         assert "spec.rollout.hold keeps the update from w1" in await stopped(sim, SealClusterSpec.model_validate(held))
         await sim.apply(with_script(CURES, HOSTS[:2]), 20 * MINUTE)
 
-    simulate(cluster(*HOSTS[:2], rollout=GATED), scenario)
+    simulate(cluster(*HOSTS[:2]), scenario)
 
 
 # --- applications on the control plane -----------------------------------------------------------------------------------
@@ -191,7 +215,7 @@ def compact(version, *workers, blog="v1", **shop):
     """Return a spec whose control-plane hosts take pods, with two add-ons."""
     hosts = rows(*MEMBERS, **dict.fromkeys(MEMBERS, ("control-plane", "worker")))
     entries = [*images(version), add_ons.entry("blog", values={"greeting": blog}), add_ons.entry("shop", values=shop)]
-    return specs.spec(hosts=[*hosts, *workers], images=entries, rollout=GATED)
+    return specs.spec(hosts=[*hosts, *workers], images=entries)
 
 
 def upgraded(sim):

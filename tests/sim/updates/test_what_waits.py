@@ -21,11 +21,12 @@ NEXT_NETWORK, SHOP = "registry.example/cni:v2", "registry.example/shop:v1"
 HEALTH = {"apiVersion": "v1", "kind": "ConfigMap", "name": "health", "field": "data.state", "values": ["good"]}
 LATER = {"stage": "later"}
 DRAINS = "Drains hosts"
+APPLICATIONS = "Stops when an application fails"
 BRAKES = {
     "Waits for approval": {"approval": "Manual"},
     "Waits for a window": {"windows": [{"schedule": "0 22 * * sat", "duration": "1h"}]},
     "Waits for gates on objects": {"gates": [HEALTH]},
-    "Stops when an application fails": {"gates": [{"builtIn": "Applications"}]},
+    APPLICATIONS: {},
     "Spares held workers": {"hold": LATER},
 }
 """By column: the fields of spec.rollout that hold back whatever they can."""
@@ -74,6 +75,8 @@ def spec_with(change, *brakes):
     """Return the spec with this change, in which all workers but the first have the label that a hold selects."""
     rollout = change.rollout | {key: value for brake in brakes for key, value in BRAKES[brake].items()}
     rollout["gates"] = [gate for brake in brakes for gate in BRAKES[brake].get("gates", ())]
+    if APPLICATIONS not in brakes:
+        rollout["gates"].append({"builtIn": "Applications", "enabled": False})
     fields = {"hosts": rows(*HOSTS), "images": images(), "rollout": rollout} | change.fields
     hosts = [host | {"labels": LATER} if host["name"] in ("w2", "w3") else host for host in fields["hosts"]]
     return specs.spec(**fields | {"hosts": hosts})

@@ -142,7 +142,9 @@ def _acceptable(admin: Administrator, problem: Problem, asked: dict[str, str]) -
     assert admin.sim.desired is not None
     if not _given_up_in(asked) <= admin.lost | admin.given_up | admin.wiped:
         return {}
-    if problem.reason is Reason.GATE_CLOSED and "crashing" in problem.message:  # its cure must get through without this
+    if (
+        problem.reason in (Reason.GATE_CLOSED, Reason.DRAIN_BLOCKED) and "crashing" in problem.message
+    ):  # its cure must get through without this
         return {}
     if not rebuilt_by(asked.get(ACKNOWLEDGE_LOST_ANNOTATION, "")) <= admin.lost | admin.wiped:
         return {}

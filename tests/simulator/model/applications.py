@@ -5,6 +5,7 @@ Unlike `user_pods`, they have controllers in the API and pods with conditions, a
 
 from __future__ import annotations
 
+import random
 from collections.abc import AsyncIterator, Callable, Iterator
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
@@ -85,12 +86,31 @@ class Applications:
         self._unready_since: dict[str, float] = {}
         self._draining: set[str] = set()
         self._touched: set[str] = set()
+        self._outages: list[tuple[Replica, set[str]]] = []
+        """The last working pods that were evicted since the last report, each with the other Nodes that its workload could use."""
+        self._repaired: set[str] = set()
 
     def add(self, app: Application, *nodes: str) -> None:
         """Create a workload, with its first pods on these Nodes."""
         self.apps.append(app)
         self.pods += [self._new_pod(app, node) for node in nodes]
         self.catch_up()
+
+    def add_random(self, rng: random.Random) -> None:
+        """Create one or two workloads with several replicas, which start slowly and may be bound to their hosts."""
+        usable = sorted(name for name, node in self._kube.nodes.items() if not node.taints)
+        for number in range(rng.choice((1, 2))):
+            kind = rng.choice(("Deployment", "Deployment", "StatefulSet", "Database", "DaemonSet"))
+            app = Application(f"drawn-{number}", rng.choice((2, 2, 3)), kind, start=rng.choice((START, 20.0, 70.0)))
+            app.has_probe, app.min_ready, app.is_spread = rng.random() < 0.5, rng.choice((0, 0, 30)), rng.random() < 0.25
+            if usable and kind == "StatefulSet" and rng.random() < 0.3:
+                app.pinned_to = rng.choice(usable)
+            self.add(app)
+
+    def is_short_of_room(self) -> bool:
+        """Return True if a workload's only working pod is on a cordoned Node, while another one of its pods has no Node."""
+        waiting = {pod.app for pod in self.pods if not pod.node and self.working(pod.app) == 1}
+        return any(pod.app in waiting and self._works(pod) and self._kube.nodes[pod.node].cordoned for pod in self.pods)
 
     def delete(self, app: Application) -> None:
         """Delete a workload and its pods."""
@@ -99,9 +119,9 @@ class Applications:
         self.apps.remove(app)
         self._kube.objects.pop(ObjectId.of(_workload(app)), None)
 
-    async def pages(self, _resource: object, _namespace: str | None = None, *, fields: str = "", labels: str = "") -> AsyncIterator[Object]:
-        """List pods. With `evict`, this is the client on which the product's own drain runs."""
-        for pod in [pod for pod in self.pods if fields == f"spec.nodeName={pod.node}" or labels]:
+    async def pages(self, _resource: object, _namespace: str | None = None, *, fields: str) -> AsyncIterator[Object]:
+        """List the pods of a Node. With `evict`, this is the client on which the product's own drain runs."""
+        for pod in [pod for pod in self.pods if fields == f"spec.nodeName={pod.node}"]:
             yield self._manifest(pod)
 
     async def evict(self, name: str, _namespace: str, *, dry_run: bool = False) -> bool:
@@ -111,6 +131,8 @@ class Applications:
         if app.has_pdb and self.working(app) - self._works(pod) < app.replicas - 1:
             raise Unavailable(f"the PDB {app.name} needs {app.replicas - 1} healthy pods", answered=True)
         if not dry_run:
+            if app.replicas > 1 and app.kind != "Job" and self._works(pod) and self.working(app) == 1:
+                self._outages.append((pod, self._places(app) - {pod.node}))
             self._remove(pod)
             if not self._kube.pod_refusal:
                 self.pods.append(self._new_pod(app, moved_from=pod.moved_from if pod.moved_from == pod.node else ""))
@@ -158,6 +180,22 @@ class Applications:
             self._remove(pod)
         if not self._kube.pod_refusal:
             self.pods += [self._new_pod(app, node) for node in places]
+
+    def outages(self, report: Report) -> Iterator[str]:
+        """Yield the workloads with several replicas whose last working pod a planned drain has evicted, although the hosts allow better."""
+        view, outages, repaired = report.view, self._outages, self._repaired
+        self._outages, self._repaired = [], {action.host for action in report.running.values() if action.phase == "repair-hosts"}
+        staying = {host.name for host in view.spec.hosts if not host.maintenance} if outages else set()
+        for pod, places in outages:
+            if places & staying and ACCEPTED not in view.annotations and pod.node not in repaired | self._repaired:
+                yield f"the drain of {pod.node} has evicted the last working pod of {pod.app.name}"
+
+    def _places(self, app: Application) -> set[str]:
+        """Return the Nodes that take its pods, or will do so when SealCluster's work on them has ended."""
+        usable = (
+            node for node in self._kube.nodes.values() if not node.taints and (node.cordoned or (node.ready and not node.unschedulable))
+        )
+        return {node.name for node in usable if app.pinned_to in ("", node.name)}
 
     def violations(self, report: Report) -> Iterator[str]:
         """Yield what this report shows of a rollout that goes on, or has ended, although it has broken an application."""

@@ -11,14 +11,14 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core.cluster_facts import ClusterFacts, CrowdedDns, DeprecatedApi, LeaderLease, NodeFacts, ServingRequest
 from sealcluster.core.errors import TransientError
 from sealcluster.core.network.network_facts import NetworkObjects
-from sealcluster.core.objects import Object, ObjectId, PodProblem
+from sealcluster.core.objects import Object, ObjectId, PodProblem, owner_references
 from sealcluster.core.observed_cluster import ARCH_LABEL
 from sealcluster.core.ports import PKI, ApiServer, DrainPods
 from sealcluster.core.ports.workload import OFF_FOR_GOOD, OFF_FOR_NOW, OUT_OF_SERVICE, Remains
 from sealcluster.core.registry.deliveries import NamedImages, references_in
 from sealcluster.core.rotation.authorities import in_use
 from sealcluster.kube.client import KubeClient
-from sealcluster.kube.drain import evict_round
+from sealcluster.kube.drain import evict_round, needs_eviction
 from sealcluster.kube.nodes import cordon_patch, is_our_cordon
 from simulator.model import cordons, lost_nodes
 from simulator.model.applications import Applications
@@ -264,9 +264,16 @@ class ModelWorkload:
         return (blocked,) if blocked else ()
 
     async def pods_on(self, node: str) -> list[Object]:
-        """Return the pods of a node."""
-        pods = self._objects(await self._kube(f"listing the pods of {node}")).select("v1", "Pod")
-        return [pod for pod in pods if pod["spec"].get("nodeName") == node]
+        """Return the pods that would have to leave a node."""
+        return [pod for pod in await self._all_pods_on(node) if needs_eviction(pod)]
+
+    async def daemon_pods_on(self, node: str) -> list[Object]:
+        """Return the pods of DaemonSets on a node."""
+        return [pod for pod in await self._all_pods_on(node) if any(owner["kind"] == "DaemonSet" for owner in owner_references(pod))]
+
+    async def _all_pods_on(self, node: str) -> list[Object]:
+        kube = await self._kube(f"listing the pods of {node}", reads_nodes=self._parent.applications is not None)
+        return [pod for pod in self._objects(kube).select("v1", "Pod") if pod["spec"].get("nodeName") == node]
 
     async def mark_node_silent(self, name: str, boot_id: str) -> None:
         """End the grace of a Node whose last report is from this boot."""

@@ -41,6 +41,6 @@ def test_every_kubelet_gets_the_flag_for_a_cloud_controller_beside_its_address(k
 
 @pytest.mark.parametrize(("status", "is_open"), [({"readyReplicas": 3}, True), ({"readyReplicas": 2}, False), ({}, False)])
 def test_the_gate_for_an_application_opens_only_when_all_replicas_are_ready(status, is_open):
-    _, gate = Rollout.model_validate(shown("upgrades.md", "Wait for an application that you name")["rollout"]).gates
+    (gate,) = Rollout.model_validate(shown("upgrades.md", "Wait for an application that you name")["rollout"]).gates
     found = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "shop"}, "spec": {"replicas": 3}, "status": status}
     assert (first_unhealthy(gate, [found]) == "") is is_open

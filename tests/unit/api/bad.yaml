@@ -107,6 +107,7 @@ bad:
 - {name: a gate without a kind, spec: {rollout: {gates: [{apiVersion: v1, condition: Ready}]}}, field: "spec.rollout.gates[0].kind", says: is required}
 - {name: a gate without an API version, spec: {rollout: {gates: [{kind: Pod, condition: Ready}]}}, field: "spec.rollout.gates[0].apiVersion", says: is required}
 - {name: a built-in gate with a namespace, spec: {rollout: {gates: [{builtIn: Applications, namespace: web}]}}, field: "spec.rollout.gates[0].builtIn", says: can only have settle}
+- {name: a gate for objects that is turned off, spec: {rollout: {gates: [{apiVersion: v1, kind: Pod, condition: Ready, enabled: false}]}}, field: "spec.rollout.gates[0].enabled", says: only for builtIn}
 - {name: an unknown built-in gate, spec: {rollout: {gates: [{builtIn: Storage}]}}, field: "spec.rollout.gates[0].builtIn"}
 - {name: a gate with JSONPath, spec: {rollout: {gates: [{apiVersion: v1, kind: Pod, field: "{.status.phase}", values: [a]}]}}, field: "spec.rollout.gates[0].field", says: JSONPath}
 - {name: a gate on Secrets, spec: {rollout: {gates: [{apiVersion: v1, kind: Secret, field: data.key, values: [a]}]}}, field: "spec.rollout.gates[0].kind", says: must not be Secret}

@@ -167,7 +167,6 @@ def test_a_new_cluster_with_all_options():
             "hostKeys": {"policy": "Strict"},
         },
         "env": {"A": "1", "B": "x=y"},
-        "rollout": {"gates": [{"builtIn": "Applications"}]},
         "network": {"podSubnet": "10.128.0.0/16"},
     }
 

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from sealcluster.core.ports import DrainPods
-from sealcluster.kube.drain import evict_round, eviction_blocker, last_replica, needs_eviction
+from sealcluster.kube.drain import daemon_pods_on, evict_round, eviction_blocker, needs_eviction
 from sealcluster.kube.errors import ApiResponse, Unavailable, error_of
 from tables import table
 
@@ -87,43 +87,15 @@ async def test_a_drain_ends_when_the_pods_that_it_began_with_are_gone():
     assert cluster.evicted == ["p"]
 
 
-def replica(uid, ready="True", scheduled="True", phase="Running", **metadata):
-    conditions = [{"type": "Ready", "status": ready}, {"type": "PodScheduled", "status": scheduled}]
-    return pod(uid=uid, name=uid, labels={"pod-template-hash": "h"}, **metadata) | {"status": {"phase": phase, "conditions": conditions}}
+async def test_a_round_leaves_the_spared_pods_and_counts_them():
+    cluster = ReplacingCluster()
+    assert await evict_round(cluster, "w1", pods=DrainPods(spared=frozenset({"uid-0"}))) == (1, ())
+    assert cluster.evicted == []
 
 
-@table(
-    "here, elsewhere, spared",
-    {
-        "the other one starts": ([replica("a")], [replica("b", "False")], "a"),
-        "the other one was just evicted": ([replica("a")], [replica("b", deletionTimestamp="now")], "a"),
-        "both are here": ([replica("b"), replica("a")], [], "a"),
-        "the other one is Ready": ([replica("a")], [replica("b")], None),
-        "the other one has no place": ([replica("a")], [replica("b", "False", "False")], None),
-        "the other one has failed": ([replica("a")], [replica("b", "False", phase="Failed")], None),
-        "there is no other": ([replica("a")], [], None),
-        "none is Ready": ([replica("a", "False")], [replica("b", "False")], None),
-    },
-)
-def test_which_replica_serves_until_another_is_ready(here, elsewhere, spared):
-    assert last_replica(here, here + elsewhere) == spared
-
-
-@table("spares, expected", {"at first": (True, ["b"]), "once the patience has ended": (False, ["a", "b"])})
-async def test_a_round_leaves_the_last_replica_only_on_request(spares, expected):
-    evicted, pods = [], DrainPods(spares_last_replicas=spares)
-
-    async def pages(_resource, namespace=None, labels="", fields=""):
-        assert fields or (namespace, labels) == ("n", "pod-template-hash=h")
-        for name in "ab":
-            yield replica(name)
-
-    async def evict(name, _namespace, dry_run):
-        evicted.append(name)
-        return True
-
-    assert await evict_round(SimpleNamespace(pages=pages, evict=evict), "w1", pods=pods) == (2, ())
-    assert (evicted, pods.has_spared) == (expected, spares)
+async def test_the_pods_of_daemon_sets_are_listed_apart():
+    daemon = pod(owner="DaemonSet")
+    assert await daemon_pods_on(api_with(pod(), daemon, pod(owner=None)), "w1") == [daemon]
 
 
 def api_with(*found, refusal=None):

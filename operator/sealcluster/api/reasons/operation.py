@@ -265,8 +265,8 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.DRAIN_BLOCKED: for_host(
         C.WORKERS_READY,
         TERMINAL,
-        "Pods could not be evicted in time.",
-        "Change the pod, PDB, webhook or policy that the message names, or increase spec.rollout.drain.timeout.",
+        "Pods could not be evicted in time, or a workload's last working pod stays because its other replicas fail.",
+        "Change the pod, workload, PDB, webhook or policy that the message names, or increase spec.rollout.drain.timeout.",
     ),
     Reason.GATE_CLOSED: for_host(
         C.WORKERS_READY,

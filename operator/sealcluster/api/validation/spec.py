@@ -169,7 +169,7 @@ def _gate_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
     for index, gate in enumerate(spec.rollout.gates or ()):
         if duration(gate.settle) > duration("30m"):
             yield FieldError(f"spec.rollout.gates[{index}].settle", "must be at most 30m, because every host waits for that long")
-        if gate.built_in is not None and gate is not spec.rollout.application_gate:
+        if gate.built_in is not None and gate is not spec.rollout.built_in_gate:
             yield FieldError(f"spec.rollout.gates[{index}].builtIn", f"{gate.built_in} is listed twice: remove one of the entries")
 
 

@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Container, Mapping, Sequence
 from typing import Any
 
-from sealcluster.api import BuiltInGate, Role
+from sealcluster.api import Role
 from sealcluster.api.network import by_family
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.cli.errors import print_message
@@ -56,8 +56,6 @@ def build(options: ClusterOptions, before: Mapping[str, Any] | None, choose: Cal
     masters, nodes = targets(options, "--masters", addresses), targets(options, "--nodes", addresses)
     spec["ssh"] = _ssh(options, dict(spec.get("ssh", {})) if before else _shared([*masters, *nodes]))
     spec["hosts"] = _hosts(options.name, masters, nodes, spec.get("hosts", []), spec["ssh"])
-    if before is None:
-        spec["rollout"] = {"gates": [{"builtIn": str(BuiltInGate.APPLICATIONS)}]}
     if options.install_packages:
         spec["installPackages"] = True
     if options.env:

@@ -17,6 +17,10 @@ if TYPE_CHECKING:
     from sealcluster.core.host_view import HostView
     from sealcluster.core.observed_cluster import ObservedCluster
 
+AWAIT_REPLICAS = "wait for other replicas"
+AWAIT_PLACE = "wait for a host for other replicas"
+"""The steps in which a drain fails that has kept the last working pod of a workload: while the others do not work, or have no Node."""
+
 
 class Cordon(Enum):
     """Who keeps new pods off a Node."""
@@ -66,19 +70,25 @@ def drain_of(view: ObservedCluster, host: HostView) -> Drain:
         purposes.append(Purpose.REMOVAL)
     if host.treatment.cordoned:
         purposes.append(Purpose.REPAIR)
-    cordon = _cordon_of(view.node(host))
+    cordon = cordon_of(view.node(host))
     return Drain(frozenset(purposes), cordon) if purposes else _WITHOUT_PURPOSE[cordon]
 
 
 def is_drain_blocked(view: ObservedCluster, host: HostView) -> bool:
     """Return True if a drain under somebody else's cordon has left pods. Nothing else shows that it has begun."""
-    if _cordon_of(view.node(host)) is not Cordon.FOREIGN:
+    if cordon_of(view.node(host)) is not Cordon.FOREIGN:
         return False
     problems = (failure.problem for failure in view.failures.values())
     return any(problem.reason is Reason.DRAIN_BLOCKED and problem.host == host.name for problem in problems)
 
 
-def _cordon_of(node: NodeFacts | None) -> Cordon:
+def is_stopped_by_replicas(view: ObservedCluster, host: HostView) -> bool:
+    """Return True if the host's drain keeps the last working pod of a workload, and a person is asked because the others do not work."""
+    return any(each.step == AWAIT_REPLICAS and each.problem.host == host.name and each.problem.terminal for each in view.failures.values())
+
+
+def cordon_of(node: NodeFacts | None) -> Cordon:
+    """Return who keeps new pods off this Node."""
     if node is None:
         return Cordon.NO_NODE
     if node.cordoned:

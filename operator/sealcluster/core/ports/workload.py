@@ -41,10 +41,8 @@ class DrainPods:
     """
 
     uids: frozenset[str] | None = None
-    spares_last_replicas: bool = False
-    """While True, the last Ready replica of a workload stays as long as another one is on its way."""
-    has_spared: bool = False
-    """True if the last round has left such a replica."""
+    spared: frozenset[str] = frozenset()
+    """The UIDs of the pods that the next round leaves running. They count as remaining."""
     slowest: str = ""
     """The pod that has been terminating for the longest time in the last round, and what keeps it. It is empty if none was terminating."""
 
@@ -106,6 +104,9 @@ class Workload(Protocol):
 
     async def pods_on(self, node: str) -> list[Object]:
         """Return the pods that would have to leave this Node."""
+
+    async def daemon_pods_on(self, node: str) -> list[Object]:
+        """Return the pods that DaemonSets have on this Node."""
 
     async def free_node(self, name: str, uid: str, value: str = OFF_FOR_GOOD) -> Remains:
         """Taint the Node with this UID as out of service. If it is not Ready, delete its pods without waiting for its kubelet."""

@@ -7,12 +7,13 @@ has been Ready.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from datetime import datetime
 
 from sealcluster.core.disruption.drain_purpose import Purpose, drained_for
-from sealcluster.core.objects import MAX_TEXT, Object, ObjectId, condition, field_at, owner_references
+from sealcluster.core.network.network_facts import FLANNEL
+from sealcluster.core.objects import MAX_TEXT, Object, ObjectId, condition, field_at, owner_references, uid_of
 from sealcluster.core.safety.redact import MASK, whole_words
 from sealcluster.core.state import StateRecord
 from sealcluster.core.state.rollout import MovedRecord
@@ -21,6 +22,8 @@ STEADY = 10.0
 """Seconds for which a pod must have been Ready. One without a readiness probe is Ready from its start until it crashes."""
 SCALED_KINDS = frozenset({("apps", "Deployment"), ("apps", "ReplicaSet"), ("apps", "StatefulSet"), ("", "ReplicationController")})
 """Group and kind of the controllers whose `spec.replicas` is known to be their number of pods."""
+_PROBED = (FLANNEL, "kube-system/kube-proxy")
+"""The DaemonSets that the probes of the pod network judge. Those also decide which update may cure them."""
 _CLEAN_EXITS = (0, 143)
 _CREDENTIALS = re.compile(
     r"(?<=://)[^/\s]+(?=@)"
@@ -31,6 +34,46 @@ _CREDENTIALS = re.compile(
     re.IGNORECASE,
 )
 """Logins in URLs and in MySQL's addresses, JSON web tokens, bearer tokens, and values whose name says that they are secret."""
+
+
+@dataclass(frozen=True, slots=True)
+class Found:
+    """A workload as it is now, or the part of a DaemonSet on one Node. One that was deleted wants no pods."""
+
+    manifest: Object
+    """Of a custom resource, only its kind and its name."""
+    pods: Sequence[Object] = ()
+    """Those that have not ended and are not being deleted."""
+    wanted: int = 0
+    uid: str = ""
+    """Empty for a custom resource."""
+    terminating: int = 0
+    """The number of its pods that are being deleted."""
+
+    @property
+    def min_ready(self) -> float:
+        """Its minReadySeconds."""
+        return float(field_at(self.manifest, "spec", "minReadySeconds") or 0)
+
+
+@dataclass
+class Readiness:
+    """Tells whether pods have been Ready for long enough, by their own word or by our checks. A host's clock may be ahead of ours."""
+
+    _first_seen: dict[tuple[str, float], float] = field(default_factory=dict)
+    """When each pod was first seen Ready, by its UID and the time that it names."""
+
+    def test(self, workload: Found, settle: float, now: float, monotonic: float) -> Callable[[Object], bool]:
+        """Return the test for whether a pod of this workload is available. `now` is the time of day."""
+
+        def is_available(pod: Object) -> bool:
+            since = ready_since(pod)
+            if since is None:
+                return False
+            needed = max(seconds_to_prove(pod, settle), workload.min_ready)
+            return now - since >= needed or monotonic - self._first_seen.setdefault((uid_of(pod), since), monotonic) >= needed
+
+        return is_available
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +103,8 @@ class ApplicationVerdict:
     away: frozenset[str]
     """The hosts that were drained for their update at that time."""
     shortfalls: tuple[Shortfall, ...] = ()
+    postponed: frozenset[str] = frozenset()
+    """The keys of the DaemonSets on hosts that are out of service. They are judged when their host is back."""
 
 
 def hosts_away(state: StateRecord) -> frozenset[str]:
@@ -79,19 +124,30 @@ def workload_of(pod: Object) -> ObjectId | None:
     return ObjectId(owner["apiVersion"], owner["kind"], namespace, name)
 
 
-def key_of(workload: ObjectId) -> str:
-    """Return the key of a workload, which is the same in all versions of its API."""
-    return "/".join((*workload.group_kind, workload.namespace, workload.name))
+def key_of(workload: ObjectId, node: str = "") -> str:
+    """Return the key of a workload, or of a DaemonSet on one Node. It is the same in all versions of its API."""
+    return "/".join((*workload.group_kind, workload.namespace, workload.name)) + (f"@{node}" if node else "")
+
+
+def owners_of(pods: Iterable[Object], node: str = "") -> dict[str, ObjectId]:
+    """Return the workloads that these pods run for, by their keys. `node` is that of the pods if they belong to DaemonSets."""
+    owners = (workload_of(pod) for pod in pods if not pod["metadata"].get("deletionTimestamp"))
+    return {key_of(owner, node): owner for owner in owners if owner is not None and f"{owner.namespace}/{owner.name}" not in _PROBED}
 
 
 def pods_by_workload(pods: Iterable[Object]) -> dict[str, list[Object]]:
-    """Return the pods that have not ended and are not being deleted, by the key of their workload."""
+    """Return the pods that have not ended, by the key of their workload."""
     found: dict[str, list[Object]] = {}
     for pod in pods:
-        has_ended = field_at(pod, "status", "phase") in ("Succeeded", "Failed") or pod["metadata"].get("deletionTimestamp")
-        if not has_ended and (workload := workload_of(pod)):
+        if field_at(pod, "status", "phase") not in ("Succeeded", "Failed") and (workload := workload_of(pod)):
             found.setdefault(key_of(workload), []).append(pod)
     return found
+
+
+def workload_with(manifest: Object, pods: Sequence[Object], wanted: int | None = None) -> Found:
+    """Return a workload with these pods. Unless `wanted` is known, it wants as many as it has."""
+    staying = [pod for pod in pods if not pod["metadata"].get("deletionTimestamp")]
+    return Found(manifest, staying, len(staying) if wanted is None else wanted, uid_of(manifest), len(pods) - len(staying))
 
 
 def ready_since(pod: Object) -> float | None:

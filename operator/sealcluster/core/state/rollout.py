@@ -39,6 +39,8 @@ class MovedWorkload(Record):
     """The most pods that it had available before such a drain."""
     time: float
     """When the latest of these drains began."""
+    node: StoredIfSet[str] = ""
+    """For a DaemonSet, the drained host. Only its pod there is judged, so that a check does not grow with the cluster."""
 
     @property
     def identity(self) -> ObjectId:

@@ -15,6 +15,7 @@ from sealcluster.engine.monitors.canary import CanaryMonitor
 from sealcluster.engine.monitors.cluster import ClusterProbes
 from sealcluster.engine.monitors.polled import attempt
 from sealcluster.rules.power.repair import failing_together, is_excused
+from sealcluster.rules.rollout.applications import application_gate
 
 
 class ApiObserver:
@@ -72,11 +73,8 @@ class ApiObserver:
             observation.track_node(facts.nodes.get(name), reachable=facts.reachable)
         if self._known.in_force.spec.host_repair is not None:
             self._postpone_repairs()
-        if (
-            (gate := self._known.in_force.spec.rollout.application_gate)
-            and self._known.state.moved.workloads
-            and self._known.pki is not None
-        ):
+        gate = application_gate(self._known.in_force.spec)
+        if gate is not None and self._known.state.moved.workloads and self._known.pki is not None:
             await self._known.applications.observe(self._known.workload(), facts, self._known.state, gate, self._known.ports.clock.now())
         if self._known.gates.watching and self._known.pki is not None:
             await self._known.gates.observe(self._known.workload(), facts)

@@ -60,6 +60,10 @@ class HostObserver:
         """Remember that the host's Node was drained for its removal. This is forgotten once the host is released or joins again."""
         self._known.drained.add(name)
 
+    def note_last_replicas(self, name: str, workloads: Sequence[str]) -> None:
+        """Remember the workloads that lose their last pod in the host's drain. Its next drain replaces them."""
+        self._known.evicted_last_replicas[name] = tuple(workloads)
+
     def note_differences(self, name: str, lines: Sequence[str]) -> None:
         """Remember how a cleaned host differs from the time before it was claimed. This is forgotten once the host is released."""
         self._known.differences[name] = tuple(lines)

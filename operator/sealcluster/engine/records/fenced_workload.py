@@ -15,6 +15,7 @@ from sealcluster.rules.names import READ_RECORD_STEP
 READS = frozenset(
     {
         "api_versions",
+        "daemon_pods_on",
         "dependents",
         "deprecated_apis",
         "drain_blockers",

@@ -7,11 +7,11 @@ from sealcluster.core.disruption.drains import Cordon, drain_of
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action
-from sealcluster.core.ports import DrainPods
 from sealcluster.core.safety.activities import Activity
 from sealcluster.core.state.hosts import MAINTENANCE
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
+from sealcluster.phases.steps.last_replicas import CarefulEviction
 from sealcluster.rules.disruption.drains import repeats_drain
 
 DRAIN_POLL = 1.0
@@ -21,7 +21,7 @@ DRAIN_ROUND = 40.0
 DRAIN_PAUSE = 20.0
 """Seconds until such a drain is retried (see `engine.backoff`)."""
 REPLICA_PATIENCE = 60.0
-"""Seconds for which a removal spares a workload's last Ready replica. Removals follow each other faster than pods start."""
+"""Seconds by which a drain's first round is longer while it waits for replicas to start, which is no failure yet."""
 PROXY_START_SECONDS = 2.0
 """A pod of kube-proxy counts as available before it has read the Services, which takes up to this long."""
 PROXY_STALL_SECONDS = 30.0
@@ -93,43 +93,42 @@ async def _evict(context: Context, view: ClusterView, host: HostView, action: Ac
     """Evict the pods of a host's Node, for one round of at most `DRAIN_ROUND` seconds.
 
     If pods are left, raise an error that names what blocks them. It is transient, so that another round follows, until
-    the rounds add up to `spec.rollout.drain.timeout`. Then it is terminal, and a person is asked.
+    the rounds add up to `spec.rollout.drain.timeout`, or until replicas that are waited for keep failing. Then a person is asked.
     """
     node = view.node(host)
     drain = drain_of(view, host)
     expects_pods = not drain.purposes or drain.is_reopened
     if expects_pods and view.has_ready_node(host):
         await _await_kube_proxy(context, view)
+    is_repeated = action.key in view.failures
+    if not drain.purposes and not is_repeated:
+        context.remember_last_replicas(host.name, ())
     kubelet_is_down = node is not None and not node.ready
-    settings = view.spec.rollout.drain
-    pods = DrainPods()
+    eviction = CarefulEviction(context, view, host)
     waited = 0.0  # counted, not compared with a clock: that may jump
-    patience = REPLICA_PATIENCE if host.leaving and action.key not in view.failures else 0.0
+    limit = DRAIN_ROUND
     while True:
-        pods.spares_last_replicas = patience > 0
-        left, blocker = await context.executor.workload.evict_pods(
-            host.name,
-            force=settings.force,
-            empty_dir=settings.delete_empty_dir_data,
-            pods=pods,
-        )
+        left, refusal = await eviction.evict(waited)
         if left == 0:
             return
+        blocker = refusal or eviction.describe()
         if kubelet_is_down and not blocker:
             return  # without its kubelet nobody reports that the pods have ended; what follows ends them
-        why = blocker or pods.slowest
+        why = blocker or eviction.pods.slowest
         detail = f": {why}" if why else ""
-        if waited >= DRAIN_ROUND:
+        if eviction.step and not refusal and not is_repeated:
+            limit = DRAIN_ROUND + REPLICA_PATIENCE
+        if waited >= limit or (waited >= DRAIN_ROUND and eviction.others_fail):
             break
         context.progress(f"draining: {left} pods left{detail}")
         await context.clock.sleep(DRAIN_POLL)
-        if pods.has_spared and not blocker:
-            patience -= DRAIN_POLL
-        else:
-            waited += DRAIN_POLL
+        waited += DRAIN_POLL
+    keeps_failing = is_repeated and eviction.others_fail
+    is_overdue = _has_timed_out(view, action) and (bool(refusal) or not eviction.others_are_new)
+    error = TerminalError if keeps_failing or is_overdue else TransientError
+    remedy = eviction.remedy() if error is TerminalError and not refusal else ""
     text = f"draining {host.name}: {left} pods are left{detail}"
-    error = TerminalError if _has_timed_out(view, action) else TransientError
-    raise error(text, reason=Reason.DRAIN_BLOCKED, host=host.name, step="drain")
+    raise error(text, reason=Reason.DRAIN_BLOCKED, host=host.name, step=eviction.step or "drain", remedy=remedy)
 
 
 def _has_timed_out(view: ClusterView, action: Action) -> bool:

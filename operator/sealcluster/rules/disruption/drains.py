@@ -6,7 +6,7 @@
 from enum import Enum, auto
 
 from sealcluster.core.disruption.drain_purpose import Purpose
-from sealcluster.core.disruption.drains import Cordon, drain_of, is_drain_blocked
+from sealcluster.core.disruption.drains import Cordon, drain_of, is_drain_blocked, is_stopped_by_replicas
 from sealcluster.core.host_view import HostView
 from sealcluster.core.hosts.service import Service, service_of
 from sealcluster.core.journal_steps import UNDO_JOIN_JOB
@@ -174,7 +174,7 @@ def _absence_of_leaving(view: ClusterView, host: HostView) -> Absence | None:
     if is_out:
         return Absence.AWAITING_JOIN
     if host.entry.has_begun_to_leave:
-        return Absence.RESERVED
+        return None if is_stopped_by_replicas(view, host) else Absence.RESERVED  # it has left its slot to their cure
     # Of several workers that come back, one that fails goes first. Otherwise the last one that works might be drained beside it.
     return Absence.DOWN if makes_room(view, host) and service_of(view, host).fails else None
 

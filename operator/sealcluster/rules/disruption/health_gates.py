@@ -25,7 +25,7 @@ def reason_to_await_gates(view: ClusterView, action: Action, starting: Sequence[
     `starting` holds the actions of this kind that start in this pass.
     """
     host = view.hosts[action.host]
-    if not view.spec.rollout.gates or _is_down(view, host):
+    if _is_down(view, host):
         return None
     is_update = action.phase == "rollout"
     return (reason_to_await_applications(view, host) if is_update else None) or _reason_to_await_objects(view, host, starting)

@@ -79,7 +79,7 @@ def spec_parts(spec: SealClusterSpec) -> dict[str, str]:
     # This only decides which edits are accepted. `gen` sets it, and its manifest must still fit a cluster that was made without it.
     document["rollout"].pop("removalApproval", None)
     document["rollout"].pop("removalPeriod", None)
-    if spec.rollout.application_gate is not None:  # `gen` sets this too, and it only delays drains
+    if spec.rollout.built_in_gate is not None:  # every cluster has this gate, and its entry only tunes it
         gates = [gate for gate in document["rollout"].pop("gates") if "builtIn" not in gate]
         document["rollout"] |= {"gates": gates} if gates else {}
     parts = {f"spec.{name}": _short_digest(document.get(name)) for name in _SETTINGS}

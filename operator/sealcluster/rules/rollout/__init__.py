@@ -13,6 +13,7 @@ point, so its progress is read from the hosts' journals.
 - Is there enough disk space for the update? `disks.py`
 - Will containerd start with its next configuration? `containerd.py`
 - Does the rollout stop because the applications that it has moved are not available again? `applications.py`
+- What do other drains do while one keeps the last working pod of a workload? `last_replicas.py`
 - What do the workers in `spec.rollout.hold` miss, and how far may they fall behind? `held_workers.py`
 - Which hosts have refused new settings and returned to their former ones? `refusals.py`
 - When is kube-proxy restarted? `kube_proxy.py`

@@ -1,20 +1,20 @@
 """Decide what the built-in gate `Applications` holds: the next drain for an update, and the end of the rollout.
 
 Evicted pods may land on hosts that are not updated yet, so a fault can show several drains later. The record therefore covers the
-whole rollout. Maintenance, removals and repairs never wait for this gate.
+whole rollout. Maintenance, removals and repairs never wait for this gate. Its way out also frees the pods that `last_replicas` keeps.
 """
 
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from sealcluster.api import ACCEPT_UNAVAILABLE_ANNOTATION
+from sealcluster.api import ACCEPT_UNAVAILABLE_ANNOTATION, BuiltInGate, Gate, SealClusterSpec, duration
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.disruption.drains import drain_of
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images.resolved import ImageInfo, version_numbers
-from sealcluster.core.objects import short_list
+from sealcluster.core.objects import Object, short_list, uid_of
 from sealcluster.core.plan import Problem
 from sealcluster.core.reuse import reusable
 from sealcluster.core.rollout.applications import ApplicationVerdict, Shortfall, hosts_away
@@ -30,15 +30,27 @@ from sealcluster.rules.rollout.approval import hosts_digest
 KEPT_AVAILABLE = 50
 """The number of workloads that stay in the record after they were found available: those that were moved last."""
 MOST_WORKLOADS = 500
-"""The number of workloads that the record has at most, because it must fit into a Secret."""
+"""The number of workloads above which no further drain begins before they were checked, because the record must fit into a Secret."""
 _TOKEN_LENGTH = 6
 _MOST_OFFERED = 20
 """The number of workloads that one command accepts."""
+_DEFAULT_GATE = Gate(built_in=BuiltInGate.APPLICATIONS)
+
+
+def application_gate(spec: SealClusterSpec) -> Gate | None:
+    """Return the built-in gate, which every cluster has; None if its entry turns it off."""
+    gate = spec.rollout.built_in_gate or _DEFAULT_GATE
+    return None if gate.enabled is False else gate
+
+
+def settle_seconds(spec: SealClusterSpec) -> float:
+    """Return for how long a pod that has crashed must have been Ready again."""
+    return duration((spec.rollout.built_in_gate or _DEFAULT_GATE).settle).total_seconds()
 
 
 def reason_to_await_applications(view: ClusterView, host: HostView | None = None) -> Wait | None:
     """Return what the drain of this host waits for, or without a host the end of the rollout. None: it may go on."""
-    if view.spec.rollout.application_gate is None or not view.state.moved.workloads:
+    if application_gate(view.spec) is None or not view.state.moved.workloads:
         return None
     if host is not None and _is_rolled_back(view, host):
         return None
@@ -66,14 +78,29 @@ def stopped_by_applications(view: ClusterView, waiting: Sequence[HostView], phas
     if held:
         progress += f"; spec.rollout.hold keeps the update from {short_list(held)}"
     text = f"the rollout has stopped ({progress}), because an application is less available than before it: {_describe(lasting)}"
-    offered = {_token(view, shortfall.key) for shortfall in _shortfalls(view)[:_MOST_OFFERED]}
+    remedy = remedy_for_workloads(view, [_token(view, shortfall.key) for shortfall in _shortfalls(view)])
+    yield Problem(Reason.GATE_CLOSED, text, phase=phase, remedy=remedy, cluster=True)
+
+
+def remedy_for_workloads(view: ClusterView, tokens: Sequence[str]) -> str:
+    """Return the ways out of a stop, with the command that accepts the loss of the workloads that these tokens stand for."""
     still_needed = _accepted(view) & {_token(view, key) for key in view.state.moved.workloads}
-    command = request_command(view, ACCEPT_UNAVAILABLE_ANNOTATION, ",".join(sorted(offered | still_needed)))
-    remedy = (
-        "fix the application, or correct or revert the edit that broke it, and the rollout goes on by itself; "
+    command = request_command(view, ACCEPT_UNAVAILABLE_ANNOTATION, ",".join(sorted({*tokens[:_MOST_OFFERED], *still_needed})))
+    return (
+        "fix the application, or correct or revert the edit that broke it, and the work goes on by itself; "
         f"to go on although it may lose all its pods: {command}"
     )
-    yield Problem(Reason.GATE_CLOSED, text, phase=phase, remedy=remedy, cluster=True)
+
+
+def acceptance_of(view: ClusterView, host: HostView, key: str, pod: Object) -> str:
+    """Return the token that lets a workload's last pod go. In a rollout it is that of the gate, so that a person is asked once."""
+    is_update = host.name in view.state.moved.hosts and not host.leaving and not host.set_aside
+    return _token(view, key) if is_update else _pod_token(pod)
+
+
+def is_accepted(view: ClusterView, key: str, pod: Object) -> bool:
+    """Return True if a person has accepted that the workload with this key loses this pod, its last working one."""
+    return _pod_token(pod) in _accepted(view) or (bool(view.state.moved) and _token(view, key) in _accepted(view))
 
 
 def has_former_update(view: ClusterView, host: HostView) -> bool:
@@ -113,23 +140,25 @@ def is_drain_recorded(view: ClusterView, host: HostView) -> bool:
     return view.state.moved.hosts.get(host.name) == _plan(view) and drain_of(view, host).has_planned_cordon
 
 
-def with_drain(view: ClusterView, moved: MovedRecord, host: str, workloads: Mapping[str, MovedWorkload]) -> MovedRecord:
-    """Return the record with a drain that moves these workloads.
+def with_drain(view: ClusterView, moved: MovedRecord, host: str, workloads: Mapping[str, MovedWorkload]) -> MovedRecord | None:
+    """Return the record with a drain that moves these workloads; None if drains that have begun since this view have filled it.
 
+    Only workloads that were found available are ever dropped. The drain is planned again, and then waits at the gate for the others.
     A workload keeps its highest number of available pods, so that the drains cannot lower it step by step.
     """
     verdict = _verdict(view)
-    proved = set() if verdict is None else verdict.moved.workloads.keys() - {shortfall.key for shortfall in verdict.shortfalls}
+    proved = verdict.moved.workloads.keys() - verdict.postponed - {each.key for each in verdict.shortfalls} if verdict else set()
     unchanged = (key for key in proved if moved.workloads.get(key) == view.state.moved.workloads[key] and key not in workloads)
     dropped = set(sorted(unchanged, key=lambda key: (moved.workloads[key].time, key))[:-KEPT_AVAILABLE])
     merged = {key: workload for key, workload in moved.workloads.items() if key not in dropped}
     for key, workload in workloads.items():
         merged[key] = workload.with_best_of(merged.get(key))
-    latest = sorted(merged, key=lambda key: (merged[key].time, key))[-MOST_WORKLOADS:]
+    if len(merged) > MOST_WORKLOADS and moved.hosts != view.state.moved.hosts:
+        return None
     begun = moved or MovedRecord(
         view.now, _plan(view), applications={image.name: _entry_digest(view, image) for image in view.applications}
     )
-    return replace(begun, hosts={**moved.hosts, host: _plan(view)}, workloads={key: merged[key] for key in latest})
+    return replace(begun, hosts={**moved.hosts, host: _plan(view)}, workloads=merged)
 
 
 def _entry_digest(view: ClusterView, image: ImageInfo) -> str:
@@ -150,7 +179,7 @@ def _plan(view: ClusterView) -> str:
 def _verdict(view: ClusterView) -> ApplicationVerdict | None:
     """Return the last check, unless a drain has begun or a host has come back since."""
     verdict = view.moved_workloads
-    if verdict is None or view.spec.rollout.application_gate is None:
+    if verdict is None or application_gate(view.spec) is None:
         return None
     return verdict if (verdict.moved, verdict.away) == (view.state.moved, hosts_away(view.state)) else None
 
@@ -172,6 +201,10 @@ def _accepted(view: ClusterView) -> set[str]:
 def _token(view: ClusterView, key: str) -> str:
     """Return the value that accepts the loss of one workload in this rollout and in no other. Its letter keeps YAML from reading a number."""
     return "w" + digest(key, str(view.state.moved.began))[:_TOKEN_LENGTH]
+
+
+def _pod_token(pod: Object) -> str:
+    return "p" + digest(uid_of(pod))[:_TOKEN_LENGTH]
 
 
 def _is_rolled_back(view: ClusterView, host: HostView) -> bool:

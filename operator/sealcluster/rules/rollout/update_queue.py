@@ -30,6 +30,7 @@ from sealcluster.rules.removal.removal_guards import outdated_until_replaced
 from sealcluster.rules.rollout import flag_check
 from sealcluster.rules.rollout.applications import gives_way_to_cure, has_former_update
 from sealcluster.rules.rollout.approval import closed_window, missing_approval, reason_to_await_network
+from sealcluster.rules.rollout.last_replicas import gives_way_for_room, reason_to_await_replicas
 from sealcluster.rules.rollout.progress import begins_with_drain, earlier_update_failed, is_held_back, spec_changed
 from sealcluster.rules.rollout.removed_apis import must_ask_api_servers
 
@@ -89,10 +90,10 @@ class UpdateQueue:
         return [host for host in drained if self._comes_later(host)]
 
     def _comes_later(self, host: HostView) -> bool:
-        """Return True if the host waits for the update or the maintenance of a control-plane host, or for a cure, which needs its slot."""
+        """Return True if the host waits for the update or the maintenance of a control-plane host, or for a cure or another drain."""
         if self._control_plane_left and not host.was_control_plane:
             return True
-        if gives_way_to_cure(self._view, host, self.waiting):
+        if gives_way_to_cure(self._view, host, self.waiting) or gives_way_for_room(self._view, host):
             return True
         return not host.leaving and self._wait_for_end_of_maintenance(host) is not None
 
@@ -120,6 +121,7 @@ class UpdateQueue:
             self._wait_for_network,
             self._wait_for_reconnection,
             self._wait_for_room_to_drain,
+            partial(reason_to_await_replicas, self._view),
             self._wait_for_drain_forecast,
         )
         for host in self._queue:

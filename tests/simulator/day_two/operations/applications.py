@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 from collections.abc import Callable
 
 from sealcluster.api import SNAPSHOT_ANNOTATION
@@ -111,13 +112,12 @@ async def install_storage(admin: Administrator) -> None:
 
 
 async def install_applications(admin: Administrator) -> None:
-    """Set the built-in gate, and start an application beside one that is broken and a Job, neither of which may hold anything."""
+    """Start an application and some that start slowly, beside one that is broken and a Job, neither of which may hold anything."""
     apps = admin.sim.workloads.applications = Applications(admin.model, admin.kube)
     apps.add(Application("shop", admin.rng.choice((1, 2, 3)), admin.rng.choice(("Deployment", "StatefulSet", "Database"))))
     apps.add(Application("abandoned", 1, fails_on=lambda _machine: True))
     apps.add(Application("report", 1, "Job"))
-    admin.spec["rollout"]["gates"] = [*admin.spec["rollout"].get("gates", ()), {"builtIn": "Applications"}]
-    admin.apply()
+    apps.add_random(random.Random(f"workloads/{admin.model.now()}"))  # without `admin.rng`, so that known seeds keep their scenarios
     await admin.wait(20)
 
 
@@ -130,7 +130,8 @@ def _fail(
         app.fails_on = _either(app.fails_on, fails_on)
 
     def is_named(report: Report) -> bool:
-        return any(each.reason is Reason.GATE_CLOSED and "shop" in each.message and "crashing" in each.message for each in report.problems)
+        stops = (each for each in report.problems if each.terminal and each.reason in (Reason.GATE_CLOSED, Reason.DRAIN_BLOCKED))
+        return any("crashing" in each.message for each in stops)
 
     def fix_and_watch() -> None:  # another edit may undo the fix
         fix()

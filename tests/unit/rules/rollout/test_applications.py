@@ -13,7 +13,9 @@ from sealcluster.rules.records.generations import spec_parts
 from sealcluster.rules.rollout.applications import (
     KEPT_AVAILABLE,
     MOST_WORKLOADS,
+    acceptance_of,
     gives_way_to_cure,
+    is_accepted,
     may_end_stop,
     stopped_by_applications,
     with_drain,
@@ -41,7 +43,8 @@ from unit.core.situations import (
     wanted,
 )
 
-GATED = spec(rollout={"gates": [{"builtIn": "Applications"}]})
+GATED = spec(rollout={})
+TURNED_OFF = spec(rollout={"gates": [{"builtIn": "Applications", "enabled": False}]})
 
 
 def workload(available=2, time=1.0, uid="a"):
@@ -59,8 +62,8 @@ def drained(present="w2", former="", began=1.0, workloads=None):
     return change
 
 
-def checked(*shortfalls):
-    return lambda view: replace(view, moved_workloads=ApplicationVerdict(view.state.moved, frozenset(), shortfalls))
+def checked(*shortfalls, postponed=()):
+    return lambda view: replace(view, moved_workloads=ApplicationVerdict(view.state.moved, frozenset(), shortfalls, frozenset(postponed)))
 
 
 def fails_on(*nodes, has_lasted=True):
@@ -77,7 +80,7 @@ def accepted(view):
 
 BLOCKED = having(failures={"drain": Failure(1, Problem(Reason.DRAIN_BLOCKED, "", "w1"), 0.0)})
 FAILS = [drained(), fails_on("w2")]
-HELD = [host_spec("w2", labels={"a": "b"}), spec(rollout={"gates": [{"builtIn": "Applications"}], "hold": {"a": "b"}})]
+HELD = [host_spec("w2", labels={"a": "b"}), spec(rollout={"hold": {"a": "b"}})]
 EDITED = [drained("", "w2"), fails_on("w2")]
 
 
@@ -92,7 +95,8 @@ EDITED = [drained("", "w2"), fails_on("w2")]
         "one has just begun to fail": ([drained(), fails_on("w2", has_lasted=False)], Kind.HEALTH, False),
         "one keeps failing": (FAILS, Kind.HEALTH, True),
         "it fails on this host, and nothing was edited": ([drained(), fails_on("w1")], Kind.HEALTH, True),
-        "the gate was removed": ([*FAILS, spec(rollout={})], None, False),
+        "the gate was turned off": ([*FAILS, TURNED_OFF], None, False),
+        "its entry only tunes it": ([*FAILS, spec(rollout={"gates": [{"builtIn": "Applications", "settle": "5s"}]})], Kind.HEALTH, True),
         "a person has accepted that": ([*FAILS, accepted], None, False),
         "in an earlier rollout": ([*FAILS, accepted, drained(began=2.0), fails_on("w2")], Kind.HEALTH, True),
         "the host's drain has begun": ([*FAILS, node("w1", cordoned=True, unschedulable=True)], None, False),
@@ -143,14 +147,43 @@ def test_later_drains_cannot_lower_what_a_workload_needs(now, available):
     {
         "all are available": (checked(), KEPT_AVAILABLE),
         "the oldest is not": (checked(Shortfall("0", "")), KEPT_AVAILABLE + 1),
-        "none was read": (having(moved_workloads=None), MOST_WORKLOADS),
+        "its host is not back": (checked(postponed={"0"}), KEPT_AVAILABLE + 1),
+        "none was read": (having(moved_workloads=None), MOST_WORKLOADS + 1),
+        "all fail": (checked(*(Shortfall(str(number), "") for number in range(MOST_WORKLOADS + 1))), MOST_WORKLOADS + 1),
     },
 )
-def test_the_record_stays_small(situation, kept):
+def test_the_record_drops_only_workloads_that_were_found_available(situation, kept):
     many = {str(number): workload(time=number) for number in range(MOST_WORKLOADS + 1)}
     view = cluster(GATED, drained(), record("moved", workloads=many), situation)
     workloads = with_drain(view, view.state.moved, "w1", {}).workloads
     assert (len(workloads), str(MOST_WORKLOADS) in workloads) == (kept, True)
+
+
+@table("count, begins", {"there is room": (MOST_WORKLOADS - 1, True), "they have filled the record": (MOST_WORKLOADS, False)})
+def test_a_drain_beside_others_that_have_just_begun(count, begins):
+    view = cluster(GATED)
+    others = with_drain(view, MovedRecord(), "w2", {str(number): workload() for number in range(count)})
+    assert (with_drain(view, others, "w1", {"shop": workload()}) is not None) is begins
+
+
+POD = {"metadata": {"uid": "1"}}
+
+
+@table(
+    "situation, later, key, pod, is_valid",
+    {
+        "in an update": (drained("w1"), [], "shop", POD, True),
+        "for the workload's next pod": (drained("w1"), [], "shop", {"metadata": {"uid": "2"}}, True),
+        "for another workload": (drained("w1"), [], "blog", POD, False),
+        "in a later rollout": (drained("w1"), drained("w1", began=2.0), "shop", POD, False),
+        "in a maintenance": ([drained("w1"), in_maintenance("w1")], state(moved=MovedRecord()), "shop", POD, True),
+        "in a later maintenance": (in_maintenance("w1"), [], "shop", {"metadata": {"uid": "2"}}, False),
+    },
+)
+def test_what_the_acceptance_of_a_last_pod_is_valid_for(situation, later, key, pod, is_valid):
+    view = cluster(situation)
+    token = acceptance_of(view, view.hosts["w1"], "shop", POD)
+    assert is_accepted(cluster(situation, annotated(ACCEPT_UNAVAILABLE_ANNOTATION, token), later), key, pod) is is_valid
 
 
 @table(
@@ -190,5 +223,5 @@ def test_a_changed_application_does_not_wait_for_a_rollout_that_it_may_cure(situ
     assert may_end_stop(view, APPLICATION) is goes_first
 
 
-def test_a_generated_manifest_still_fits_a_cluster_that_was_made_without_the_gate():
-    assert spec_parts(cluster(GATED).spec) == spec_parts(cluster().spec)
+def test_a_manifest_with_an_entry_for_the_gate_fits_a_cluster_that_was_made_without_one():
+    assert spec_parts(cluster(TURNED_OFF).spec) == spec_parts(cluster().spec)
