@@ -31,6 +31,7 @@ from simulator.model.kube import CONTROL_PLANE_TAINT
 from simulator.model.machine import Machine
 from simulator.model.model import Model
 from simulator.model.workload import ModelWorkloads
+from simulator.proofs import Proofs
 from simulator.recording import RECORDER
 from simulator.usable_nodes import UsableNodes
 
@@ -86,6 +87,7 @@ class Simulation:
         self.store = FakeStore()
         self.bmcs = ModelBmcs(self.model)
         self._usable_nodes = UsableNodes(self.model)
+        self._proofs = Proofs(self.model)
         self.pace = Pace()
         """Polling pace, shared by all operators of this process. Several simulations may share one."""
         self.pods_apart_since: float | None = None
@@ -189,6 +191,7 @@ class Simulation:
             waits.check(report)
             self._follow_drains(report)
             self._usable_nodes.report(report)
+            self._proofs.report(report)
             for violation in reused_results.outdated(report.view) if self.replans else ():
                 self.model.violate(violation)
             if self._answer(report):

@@ -2182,8 +2182,9 @@ spec:
                 properties:
                   admission:
                     default: true
-                    description: 'Whether to create a pod in the namespace default as a dry run, once a minute. Admission
-                      webhooks see that request. Default: true.'
+                    description: 'Whether to create a pod in the namespace default as a dry run, once a minute and before
+                      each drain. Admission webhooks see that request. With false, drains also begin while evicted pods could
+                      not return. Default: true.'
                     type: boolean
                   services:
                     default: true
@@ -2567,8 +2568,8 @@ spec:
                 description: Progress of an update of the hosts. Absent if all of them are up to date.
                 properties:
                   digest:
-                    description: Digest of what the update brings. If spec.rollout.approval is Manual, setting the annotation
-                      sealcluster.io/approve to this value approves it.
+                    description: Digest of what the update brings. Setting the annotation sealcluster.io/approve to this value
+                      approves it.
                     maxLength: 80
                     type: string
                   updated:

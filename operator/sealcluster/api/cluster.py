@@ -74,7 +74,7 @@ ACCEPT_ANNOTATION = f"{GROUP}/accept"
 `<host>=<name>` accepts a difference on one host only."""
 
 APPROVE_ANNOTATION = f"{GROUP}/approve"
-"""Digest of the updates that a person approves, if `spec.rollout.approval` is Manual."""
+"""Digest of the updates that a person approves, if `spec.rollout.approval` is Manual or an upgrade removes an API in use."""
 
 ACCEPT_UNAVAILABLE_ANNOTATION = f"{GROUP}/accept-unavailable"
 """The value that the reason GateClosed or DrainBlocked names: the work goes on although these workloads may lose all their pods. It is valid

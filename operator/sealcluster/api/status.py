@@ -235,8 +235,7 @@ class RolloutStatus(StatusModel):
     """Update of the hosts to the images, the settings and the task in the spec, or update of the pod network."""
 
     digest: Annotated[str, StringConstraints(max_length=80)]
-    """Digest of what the update brings. If spec.rollout.approval is Manual, setting the annotation sealcluster.io/approve to this value approves
-    it."""
+    """Digest of what the update brings. Setting the annotation sealcluster.io/approve to this value approves it."""
 
     updated: Count
     """Number of hosts that are up to date."""

@@ -82,6 +82,8 @@ class Action:
     """Set if it begins work for which its host counts against `spec.rollout.maxUnavailable`."""
     gated: bool = False
     """True if it takes its host out of service and repairs nothing, so that it waits for `spec.rollout.gates`."""
+    despite_refusal: bool = False
+    """True if it is gated, but does not wait while evicted pods could not return: it evicts none, or may be the cure."""
     needs_newest_spec: bool = False
     """True if it must not be carried out with the running spec."""
     watch: tuple[str, ...] = ()

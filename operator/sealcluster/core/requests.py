@@ -153,6 +153,11 @@ def with_approval(state: StateRecord, annotations: Mapping[str, str]) -> StateRe
 
 
 def is_approved(state: StateRecord, annotations: Mapping[str, str], updates: str) -> bool:
-    """True if the updates with this digest are approved. An older approval that is put back withdraws none."""
+    """True if the updates with this digest are approved. An older approval that is put back withdraws none.
+
+    A value may join several digests with hyphens.
+    """
     value = annotations.get(APPROVE_ANNOTATION, "")
-    return value == updates or (bool(value) and state.approval == updates and is_served(state, APPROVE_ANNOTATION, value))
+    if updates in value.split("-"):
+        return True
+    return bool(value) and updates in state.approval.split("-") and is_served(state, APPROVE_ANNOTATION, value)

@@ -39,6 +39,7 @@ class WaitCause(Enum):
     CONTROL_PLANE = auto()
     RESTORE = auto()
     BUDGET = auto()
+    REFUSED_PODS = auto()
     TURN_AT_GATES = auto()
     APPLICATION_GATE = auto()
     OBJECT_GATES = auto()

@@ -17,6 +17,7 @@ from sealcluster.phases.backups import copying_backups, renewing_store, saving_k
 from sealcluster.phases.distribute_registry import copying
 from sealcluster.phases.keep_images import storing_images
 from sealcluster.phases.prune_registry import pruning
+from sealcluster.rules.disruption.trial import awaits_verdict
 from sealcluster.rules.names import PULL_IMAGES
 from sealcluster.rules.repair.drift_repair import is_dns_undecided
 from sealcluster.rules.self_managed.handover import can_leave_to_operator, waits_only_for_workers
@@ -85,7 +86,9 @@ def immutable_changes(report: Report) -> list[FieldError]:
 
 
 def _needs_user(report: Report) -> bool:
-    return not report.running and (report.blocked or report.assessment.paused)
+    if report.running or not (report.blocked or report.assessment.paused):
+        return False
+    return not any(awaits_verdict(report.view, host) for host in report.view.desired_hosts)
 
 
 def how_to_clean(view: ClusterView) -> str:

@@ -25,7 +25,7 @@ from sealcluster.engine.hosts.observations import ReturnedFacts
 from sealcluster.engine.observer import Observer
 from sealcluster.engine.planner import Planner, all_actions
 from sealcluster.phases import Context, Phase
-from sealcluster.phases.steps.drains import drain_again
+from sealcluster.phases.steps.drains import confirm_admission, drain_again
 from sealcluster.rules.admission import Admission
 from sealcluster.rules.removal.host_removal import CLEAN_JOB
 from sealcluster.rules.safety.gate import Gate
@@ -207,6 +207,7 @@ class Scheduler:
         try:
             async with self.observer.budgets.of(action):
                 context = self._context(executor, action, view)
+                await confirm_admission(context, view, action)
                 await drain_again(context, view, action)
                 await phase.apply(context, view, action)
         except Fenced as error:

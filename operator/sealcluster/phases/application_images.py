@@ -49,6 +49,7 @@ from sealcluster.rules.add_ons.order import (
     TIMEOUT,
     images_before,
     lacks_pod_network,
+    may_cure_rollout,
     needed_for_network,
     wait_for_cluster,
     wait_for_earlier_add_on,
@@ -63,7 +64,6 @@ from sealcluster.rules.hosts.rootfs_files import application_files
 from sealcluster.rules.missing_inputs import is_held
 from sealcluster.rules.names import PULL_IMAGES, REACHABLE_API_SERVER, running_job
 from sealcluster.rules.records.running_spec import with_running_application
-from sealcluster.rules.rollout.applications import may_end_stop
 from sealcluster.rules.rollout.approval import awaited_by_network
 
 RUN = ActionType("run", "run the commands of {subject}", Stops.NOTHING)
@@ -452,7 +452,7 @@ def _lets_pass(view: ClusterView, earlier: Action | None, image: ImageInfo) -> b
 
     The cure of a stopped rollout also passes a change that waits, because that may wait for the rollout.
     """
-    if earlier is not None and earlier.waiting_for and may_end_stop(view, image):
+    if earlier is not None and earlier.waiting_for and may_cure_rollout(view, image):
         return True
     if earlier is None or earlier.type is not APPLY or earlier.key not in view.failures:
         return False

@@ -11,6 +11,7 @@ from sealcluster.core.disruption.drain_purpose import Purpose
 from sealcluster.core.disruption.drains import drain_of
 from sealcluster.core.errors import JobFailed, TerminalError
 from sealcluster.core.host_view import UNTREATED, HostView
+from sealcluster.core.hosts.service import service_of
 from sealcluster.core.ops import HealHost, Job, Reboot, RebuildRuntime
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.repair.symptoms import REPAIRABLE, Part, Symptom
@@ -26,6 +27,7 @@ from sealcluster.phases.steps.kubelet_certificates import trusted_ca
 from sealcluster.phases.steps.repair_drain import drain_sick_host, evict_from_unready_node
 from sealcluster.rules import waits
 from sealcluster.rules.commands import repair_command
+from sealcluster.rules.disruption.trial import keeps_cordon_of_repair
 from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.joins.missing_nodes import with_rejoins_allowed
 from sealcluster.rules.kubeadm.kubeadm_inputs import patches
@@ -165,7 +167,8 @@ def _uncordon(view: ClusterView, host: HostView, step: Action | Problem | None) 
     goes_on = isinstance(step, Action) and not view.backing_off(step.key)
     if goes_on and treatment.has_recent_drain(view, host):
         return None
-    wait = None if view.cluster.reachable else REACHABLE_API_SERVER
+    awaited_test = keeps_cordon_of_repair(view, host) if service_of(view, host).is_unproved else None
+    wait = awaited_test if view.cluster.reachable else REACHABLE_API_SERVER
     return Action(treatment.PHASE, UNCORDON, host.name, why="it was drained for a repair", waiting_for=wait)
 
 

@@ -47,11 +47,12 @@ from sealcluster.phases.steps.applications import record_applications
 from sealcluster.phases.steps.configure import configure
 from sealcluster.phases.steps.containerd import try_containerd
 from sealcluster.phases.steps.conversion import convert, prepare
-from sealcluster.phases.steps.drains import put_back, take_out
+from sealcluster.phases.steps.drains import begin_trial, put_back, take_out
 from sealcluster.phases.steps.flag_check import check_flags
 from sealcluster.phases.steps.upgrade import upgrade
 from sealcluster.rules import waits
 from sealcluster.rules.disruption.disruption import has_failing_runtime
+from sealcluster.rules.disruption.trial import fails_trial, is_on_trial, reason_to_keep_cordon
 from sealcluster.rules.etcd.versions import needed_patch
 from sealcluster.rules.hosts.bootstrap import INIT_CRI, script_job
 from sealcluster.rules.hosts.distribute_rootfs import PREPARE_JOB, rootfs_ready
@@ -78,6 +79,7 @@ from sealcluster.rules.rollout import flag_check
 from sealcluster.rules.rollout.applications import reason_to_await_applications, stopped_by_applications
 from sealcluster.rules.rollout.approval import hosts_digest, missing_restore
 from sealcluster.rules.rollout.containerd import reason_not_to_reboot
+from sealcluster.rules.rollout.cures import may_cure_refusal
 from sealcluster.rules.rollout.disks import with_disks_checked
 from sealcluster.rules.rollout.estimate import estimate
 from sealcluster.rules.rollout.held_workers import kept_from_update
@@ -120,6 +122,7 @@ RUN = ActionType("run", "run the {subject} script", Stops.ETCD, needs_drain=True
 HOST_SCRIPT = ActionType("host-script", "run the host script {subject}", Stops.ETCD, needs_drain=True)
 TASK = ActionType("task", "run the operating system's task", Stops.ETCD, needs_drain=True)
 REBOOT = ActionType("reboot", "reboot", Stops.ETCD, needs_drain=True, restarts=(RUNTIME, KUBELET))
+TEST = ActionType("test", "test it before it takes pods", Stops.NOTHING, permit=HOST_WORK)
 UNCORDON = ActionType("uncordon", "uncordon", Stops.NOTHING, permit=HOST_WORK)
 RECORD = ActionType("record", "record the new version and settings", Stops.NOTHING, permit=_ON_ANY_MEMBER)
 CHECK_APPLICATIONS = ActionType("check-applications", "check the applications whose pods were moved", Stops.NOTHING, permit=_ON_ANY_MEMBER)
@@ -164,12 +167,13 @@ class Rollout(Phase):
         actions = list(self._continue_updates(view, begun, unreachable))
         problems = list(obstacles_to_updates(view, waiting, self.name))
         if not problems:
-            queue = UpdateQueue(view, waiting, begun, self.name)
+            under_way = [host for host in begun if not fails_trial(view, host)]
+            queue = UpdateQueue(view, waiting, under_way, self.name)
             waiting = queue.waiting
             actions += self._check_flags(view)
             actions += self._begin_updates(view, queue)
             problems += missing_third_member(view, self.name)
-            if not begun and not unreachable:  # an update that has begun goes on, and that is what people wait for
+            if not under_way and not unreachable:  # an update that has begun goes on, and that is what people wait for
                 problems += queue.awaited_decision()
                 problems += self._awaited_restore(view, waiting)
                 problems += stopped_by_applications(view, waiting, self.name, kept_from_update(view))
@@ -195,7 +199,7 @@ class Rollout(Phase):
         """Let an update that has begun end: its images were chosen then, and the task runs when its script is back."""
         permit = super().permit_of(view, action)
         host = view.hosts.get(action.host)
-        if action.type is UNCORDON and host is not None and only_returns(view, host):  # it gets no file first
+        if action.type in (TEST, UNCORDON) and host is not None and only_returns(view, host):  # it gets no file first
             return permit.without(Input.HOST_FILES)
         lacks_something = bool(view.problems or view.unknown_images)
         return permit.without(Input.TASK_SCRIPT, Input.ALL_IMAGES) if lacks_something and _ends_an_update(view, action) else permit
@@ -237,8 +241,7 @@ class Rollout(Phase):
     def _begin_updates(self, view: ClusterView, queue: UpdateQueue) -> Iterator[Action]:
         """Yield the first action of each waiting host. Only those that are safe now have no `waiting_for`."""
         for host in queue.drained_too_early:
-            waiting_for = None if view.cluster.reachable else REACHABLE_API_SERVER
-            yield Action(self.name, UNCORDON, host.name, why="its update begins later", waiting_for=waiting_for)
+            yield self._return_action(view, host, "its update begins later")
         for host in queue.to_reconnect:
             why = "control-plane hosts are about to restart"
             yield Action(self.name, RECONNECT, host.name, why=why, job=RECONNECT_JOB)
@@ -274,7 +277,8 @@ class Rollout(Phase):
             )
         if needs_drain(view, host):
             kind = UNDRAINED if keeps_its_pods(view, host) else DRAIN
-            return Action(self.name, kind, host.name, why=why, waiting_for=waiting_for, drains=True, gated=True)
+            passes = kind is UNDRAINED or may_cure_refusal(view, host)
+            return Action(self.name, kind, host.name, why=why, waiting_for=waiting_for, drains=True, gated=True, despite_refusal=passes)
         return self._configure_action(view, host, why, waiting_for)
 
     def _awaited_restore(self, view: ClusterView, waiting: Sequence[HostView]) -> Iterator[Problem]:
@@ -295,9 +299,7 @@ class Rollout(Phase):
             if action is not None:
                 yield action
             if _takes_pods_after_refusal(view, host):
-                # It does not wait for the Node to be Ready, because a command ends as soon as only a person can go on.
-                waiting_for = None if view.cluster.reachable else REACHABLE_API_SERVER
-                yield Action(self.name, UNCORDON, host.name, why="it has its former settings again", waiting_for=waiting_for)
+                yield self._return_action(view, host, "it has its former settings again")
         for name in unreachable:
             yield Action(self.name, UNCORDON, name, why=BEGUN, waiting_for=waits.answer(name), watch=(name,))
 
@@ -358,9 +360,17 @@ class Rollout(Phase):
         why = "it is held back" if is_held_back(view, host) else "its update has ended"
         if was_in_maintenance:
             why = "its maintenance has ended"
-        waiting_for = _reason_not_to_uncordon(view, host)
-        awaits_api = reason_to_await_reboot(view, host) is None
-        return Action(self.name, UNCORDON, host.name, why=why, waiting_for=waiting_for, watch=(host.name,), watch_slowly=awaits_api)
+        action = self._return_action(view, host, why)
+        waiting_for = _reason_not_to_uncordon(view, host) or action.waiting_for
+        return replace(action, waiting_for=waiting_for, watch_slowly=reason_to_await_reboot(view, host) is None)
+
+    def _return_action(self, view: ClusterView, host: HostView, why: str) -> Action:
+        """Return the next step that lets a drained host take pods again: its tests begin, and our cordon ends once they have passed."""
+        kind = TEST if drained_for(host.entry) and drain_of(view, host).has_planned_cordon else UNCORDON
+        waiting_for = reason_to_keep_cordon(view, host) if is_on_trial(view, host) else None
+        if not view.cluster.reachable:
+            waiting_for = REACHABLE_API_SERVER
+        return Action(self.name, kind, host.name, why=why, waiting_for=waiting_for, watch=(host.name,), watch_slowly=True)
 
     # --- carrying out the actions ------------------------------------------------------------------------------
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
@@ -414,6 +424,8 @@ class Rollout(Phase):
             await upgrade(context, view, host, image)
         elif action.type is CONFIGURE:
             await configure(context, view, host)
+        elif action.type is TEST:
+            await begin_trial(context, host)
         elif action.type is UNCORDON:
             await put_back(context, view, host, Purpose.UPDATE)
         elif action.type is RUN:

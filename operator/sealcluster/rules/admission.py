@@ -25,6 +25,7 @@ from sealcluster.rules import waits
 from sealcluster.rules.disruption.disruption import reason_to_spare_host, takes_the_turn
 from sealcluster.rules.disruption.drains import Budget, slot_of
 from sealcluster.rules.disruption.health_gates import reason_to_await_gates
+from sealcluster.rules.disruption.refused_pods import reason_to_await_admission
 from sealcluster.rules.repair import foreign_files
 from sealcluster.rules.safety.gate import Gate
 from sealcluster.rules.safety.other_jobs import JobKinds, meets_other_job
@@ -55,6 +56,7 @@ class Admission:
             (Stage.DUE, WaitCause.CONTROL_PLANE, self._control_plane),
             (Stage.DUE, WaitCause.RESTORE, self._restore),
             (Stage.DUE, WaitCause.BUDGET, self._room_in_budget),
+            (Stage.DUE, WaitCause.REFUSED_PODS, self._refused_pods),
             (Stage.DUE, WaitCause.TURN_AT_GATES, self._health_gates),
             (Stage.STARTING, WaitCause.OTHER_JOB, self._other_job),
             (Stage.STARTING, WaitCause.ETCD_MEMBERS, self._etcd_members),
@@ -104,13 +106,17 @@ class Admission:
         """Hold an action that takes a host out of service while `spec.rollout.maxUnavailable` other hosts are out.
 
         Hosts count whether they are drained for a maintenance, an update, a removal or a repair, or are broken, or are workers that a
-        person has cordoned. A drain that has begun goes on, and a host that serves nothing needs no slot.
+        person has cordoned. A drain that has begun goes on, and a host that is down and has no pods that we could stop needs no slot.
         """
         purpose = slot_of(self._view, action)
         return self._budget.reason_to_wait(self._view.hosts[action.disrupted_host], purpose) if purpose else None
 
+    def _refused_pods(self, action: Action) -> Wait | None:
+        """Hold a planned drain while the pods that it evicts could not return, unless its update may be the cure."""
+        return reason_to_await_admission(self._view, action)
+
     def _health_gates(self, action: Action) -> Wait | None:
-        """Hold a drain until the user's checks in `spec.rollout.gates` pass, unless it has begun or its host serves no pods.
+        """Hold a drain until the user's checks in `spec.rollout.gates` pass, unless it has begun or its host is off or empty.
 
         With gates for objects, hosts go one at a time whatever the budget allows. Only an update waits for the applications that earlier
         drains have moved. A PDB is no gate: the drain starts, and then fails and is retried while an eviction is refused.

@@ -46,6 +46,8 @@ READ_RECORD_STEP = "read-state-record"
 REACHABLE_API_SERVER = Wait("a reachable API server", Kind.HEALTH, cause=WaitCause.API_SERVER)
 CLOSED_PORTS = Wait("closed ports to be opened", Kind.PERSON, cause=WaitCause.CLOSED_PORTS)
 """What joins wait for."""
+BOOTED_STEP = "booted"
+"""The step of a repair that records the end of its reboot."""
 PLAN_DIGEST_LENGTH = 12
 """Characters of the digest that people copy."""
 CONTROL_PLANE_TAINTS = ("node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master")

@@ -22,10 +22,10 @@ from sealcluster.rules.removal.lost_claims import lost_claims
 from sealcluster.rules.repair.diagnosis import clock_warnings
 from sealcluster.rules.repair.image_drift import foreign_binaries, lowered_limits
 from sealcluster.rules.repair.repair_halt import halt_warnings
+from sealcluster.rules.rollout.approval import api_warnings
 from sealcluster.rules.rollout.flag_check import unchecked_flags
 from sealcluster.rules.rollout.held_workers import hold_warnings
 from sealcluster.rules.rollout.last_replicas import outage_warnings
-from sealcluster.rules.rollout.removed_apis import removed_apis
 from sealcluster.rules.rotation.retired_keys import retired_key_warnings
 from sealcluster.rules.versions.end_of_life import age_warnings
 from sealcluster.status.backups import backup_warnings
@@ -57,7 +57,7 @@ def _warnings(view: ClusterView) -> Iterator[str]:
     yield from age_warnings(view)
     yield from unsafe_etcd(view)
     yield from lost_patches(view)
-    yield from removed_apis(view)
+    yield from api_warnings(view)
     yield from unchecked_flags(view)
     yield from lost_claims(view)
     yield from backup_warnings(view)

@@ -218,7 +218,7 @@ def test_a_cycle_starts_no_update_outside_its_window(change, last_request):
             sim.kube.blocked_evictions.clear()
         assert (await ask(sim, last_request)).state is RequestState.DONE
         await asyncio.sleep(300)
-        assert started <= {"uncordon", "check-flags"}
+        assert started <= {"test", "uncordon", "check-flags"}
         assert not sim.kube.nodes["m1"].unschedulable
 
     with_proofs(TRIO, scenario)

@@ -83,7 +83,7 @@ def test_a_futile_reboot_stops_all_others_until_a_person_ends_that():
         await stalled(sim)
         await asyncio.sleep(30)
         assert repairs(sim) == {"w1": ["restart", "reboot"]}
-        assert not sim.kube.nodes["w1"].unschedulable
+        assert sim.kube.nodes["w1"].unschedulable, "no pod has started there since the reboot"
         sim.machine("w1").units.cure("person", sim.model.now())
         await sim.operators[-1].kill()
         sim.start()

@@ -1,13 +1,15 @@
-"""Before an upgrade: flags and feature gates that the next programs refuse stop it, and removed APIs that are in use are named."""
+"""Before an upgrade: flags and feature gates that the next programs refuse stop it, and so do removed APIs that are in use."""
 
 import asyncio
 
 import pytest
 
 from labkit.age import other_warnings
+from sealcluster.api import APPROVE_ANNOTATION
 from sealcluster.core.cluster_facts import DeprecatedApi
 from sealcluster.core.facts import Disk
 from sealcluster.engine.monitors.upgrade import ASK_AGAIN_SECONDS
+from sealcluster.rules.rollout.approval import plan_digest
 from sim.simulate import cluster, job_runs, simulate
 from sim.updates.common import Watch, images, push, versions
 from simulator.model.programs import CRASHING_FLAG, DROPPED_FLAG, DROPPED_GATES
@@ -145,7 +147,7 @@ def test_a_new_operator_goes_on_with_the_check(job):
     simulate(spec(OLD, DROPPED), scenario)
 
 
-def test_removed_apis_of_all_servers_are_named_and_stop_nothing():
+def test_removed_apis_of_all_servers_are_named_and_approved_together():
     hosts = ("m1", "m2", "m3", "w1")
     later = DeprecatedApi(36, "storage.k8s.io/v1beta1", "volumeattributesclasses")
     much_later = DeprecatedApi(37, "networking.k8s.io/v1beta1", "ipaddresses")
@@ -160,7 +162,7 @@ def test_removed_apis_of_all_servers_are_named_and_stop_nothing():
         sim.submit(spec(FAR, hosts=hosts, rollout={"approval": "Manual"}))
         used, silent = other_warnings((await sim.until(lambda r: bool(other_warnings(r.view)))).view)
         assert used.startswith("Kubernetes v1.35 removes flowschemas of flowcontrol.apiserver.k8s.io/v1beta3")
-        assert silent.endswith("no metrics from the API server on m3")
+        assert "no metrics from the API server on m3; " in silent
 
         sim.kube.without_metrics = set()
         sim.kube.deprecated_requests["m1", later] = sim.model.now()
@@ -168,9 +170,9 @@ def test_removed_apis_of_all_servers_are_named_and_stop_nothing():
         both = other_warnings(sim.last.view)
         assert [text.split()[3] for text in both] == ["flowschemas", "volumeattributesclasses"]
 
-        sim.submit(spec(FAR, hosts=hosts))
+        sim.submit(spec(FAR, hosts=hosts), annotations={APPROVE_ANNOTATION: plan_digest(sim.last.view)})
         report = await sim.until(lambda r: r.view.state.version == NEW and r.view.cluster.reachable)
-        assert other_warnings(report.view) == both, "the API servers have restarted and forgotten"
+        assert other_warnings(report.view) == both[1:], "the API servers have restarted and forgotten"
         assert other_warnings((await sim.settled()).view) == ()
 
     simulate(spec(OLD, hosts=hosts), scenario)

@@ -40,6 +40,7 @@ def apply(model: Model, node: ModelNode, patch: Object) -> None:
         node.cordoned_by = node.cordoned_by or FIELD_MANAGER
         return
     model.note(f"node {node.name} uncordoned")
+    model.ledger.on_uncordon(node.name)
     if node.cordoned_by == KUBECTL:
         model.violate(f"a person's cordon of {node.name} is undone")
     node.cordoned_by, node.is_drained = "", False

@@ -40,6 +40,7 @@ class Ledger:
     """Called whenever the pods of a machine are freed without its kubelet."""
     on_cordon: Callable[[str], None] = lambda _node: None
     """Called just before SealCluster cordons a Node."""
+    on_uncordon: Callable[[str], None] = lambda _node: None
     on_job: Callable[[str, str], None] = lambda _machine, _step: None
     on_order: Callable[[str, str], None] = lambda _machine, _power: None
     """Like `on_job`, it is called when one arrives."""

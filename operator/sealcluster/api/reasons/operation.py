@@ -273,7 +273,8 @@ OPERATION: Mapping[Reason, Entry] = {
         TERMINAL,
         "A drain has waited for spec.rollout.gates for ten minutes without progress. The cluster is Stalled after an hour, or at once if a gate "
         "cannot be read or selects nothing. Or the built-in gate has stopped a rollout, because an application is less available than before it.",
-        "Repair the object that the message names, or correct the gate or the edit that broke it. The drain then begins by itself.",
+        "Repair the object that the message names, or correct the gate or the edit that broke it. The drain then begins by itself. "
+        "If only the waiting work can repair the object, remove the gate until that is done.",
     ),
     Reason.DATA_NEEDS_ACKNOWLEDGEMENT: for_host(
         C.WORKERS_READY,

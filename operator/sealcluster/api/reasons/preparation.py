@@ -56,9 +56,9 @@ PREPARATION: Mapping[Reason, Entry] = {
     Reason.AWAITING_APPROVAL: for_cluster(
         C.RECONCILING,
         AWAITED,
-        "Hosts or the pod network have to be updated, and spec.rollout.approval is Manual. Or the CAs were rotated, and the old "
-        "ones are still accepted. Nothing is changed until a person approves it.",
-        "Look at the plan, then run the command in the message. For updates, you can also set spec.rollout.approval to Automatic.",
+        "Hosts or the pod network have to be updated, and spec.rollout.approval is Manual or the upgrade removes an API in use. "
+        "Or the CAs were rotated, and the old ones are still accepted. Nothing is changed until a person approves it.",
+        "Look at the plan, then run the command in the message.",
     ),
     Reason.OUTSIDE_MAINTENANCE_WINDOW: for_cluster(
         C.RECONCILING,

@@ -209,6 +209,8 @@ class AddOnFacts:
     """True if `takeOver: All` may have something to take. The inventories of earlier releases do not tell."""
     lacks_pods: bool = False
     """True if one of its workloads is not ready."""
+    has_webhook: bool = False
+    """True if it has installed an admission webhook."""
     daemon_sets: int = 0
     idle: tuple[str, ...] = ()
     """Its DaemonSets that select no Node. They count as ready."""

@@ -141,6 +141,8 @@ class StateRecord(Record):
     """The digest of the rollout under way, if the pod network worked before one of its updates began. If the network fails now, the
     rollout is the likely cause, and stops before it reaches further hosts."""
     moved: StoredIfSet[MovedRecord] = field(default_factory=MovedRecord)
+    removed_apis: StoredIfSet[Mapping[str, int]] = field(default_factory=dict)
+    """The requested APIs that the pending upgrade removes, as API version and resource, each with the first minor version without it."""
     checked_disks: StoredIfSet[Mapping[str, str]] = field(default_factory=dict)
     """By host: the digest of the images for which its disks had enough room before the upgrade began (`rules.rollout.disks`). Without
     it, an upgrade could be refused halfway for the space that it has used itself."""

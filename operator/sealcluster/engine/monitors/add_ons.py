@@ -28,6 +28,7 @@ from sealcluster.core.state.etcd import RestoreRecord
 from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.monitors.polled import attempt
+from sealcluster.render.manifests import WEBHOOKS
 from sealcluster.rules.add_ons.consent import second_installation
 from sealcluster.rules.add_ons.state import REPORT_TIME
 
@@ -130,7 +131,8 @@ async def _read(api: Workload, name: str, facts: AddOnFacts, cluster: ClusterFac
     inventory = Inventory.read(stored)
     workloads = sum(key.group_kind in WORKLOADS for key in inventory.objects)
     daemon_sets = sum(key.group_kind == ("apps", "DaemonSet") for key in inventory.objects)
-    facts = replace(facts, digest=inventory.digest, workloads=workloads, daemon_sets=daemon_sets)
+    has_webhook = any(key.kind in WEBHOOKS for key in inventory.objects)
+    facts = replace(facts, digest=inventory.digest, workloads=workloads, daemon_sets=daemon_sets, has_webhook=has_webhook)
     may_share = bool(inventory.shared) or not inventory.describes_releases
     facts = replace(facts, could_take_more=may_share and not inventory.took_all)
     if everything:

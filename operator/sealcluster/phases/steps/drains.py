@@ -13,6 +13,8 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.phases.steps.last_replicas import CarefulEviction
 from sealcluster.rules.disruption.drains import repeats_drain
+from sealcluster.rules.disruption.refused_pods import needs_admission
+from sealcluster.rules.disruption.trial import keeps_cordon_of_repair
 
 DRAIN_POLL = 1.0
 """Seconds between two attempts to evict the pods of a Node."""
@@ -44,6 +46,13 @@ async def take_out(context: Context, view: ClusterView, action: Action, purpose:
     await _record(context, host, MAINTENANCE if purpose is Purpose.MAINTENANCE else boot_id)
 
 
+async def confirm_admission(context: Context, view: ClusterView, action: Action) -> None:
+    """Raise an error if the action begins a drain and pods are refused now. The drain before it may have just evicted the webhook."""
+    if needs_admission(view, action) and (refusal := await context.executor.workload.pod_refusal()):
+        text = f"{action.host} is not drained, because the API server admits no pod: {refusal}"
+        raise TransientError(text, reason=Reason.CONTROL_PLANE_UNHEALTHY, host=action.host, step="drain")
+
+
 async def drain_again(context: Context, view: ClusterView, action: Action) -> None:
     """Evict the pods that a drained Node has taken since, if the action needs that. Usually it only finds that there are none."""
     if repeats_drain(view, action):
@@ -65,12 +74,17 @@ async def cordon_for_repair(context: Context, view: ClusterView, host: HostView)
     await cordon(context, host)
 
 
+async def begin_trial(context: Context, host: HostView) -> None:
+    """End the record of the host's drain, so that it is tested. Its Node stays cordoned."""
+    await _record(context, host, "")
+
+
 async def put_back(context: Context, view: ClusterView, host: HostView, purpose: Purpose) -> None:
     """End the drain for this purpose. The Node stays cordoned if a person has done that, or if other work still needs it."""
     drain = drain_of(view, host)
     if purpose is Purpose.REPAIR:
         is_needed = not host.activities.isdisjoint((Activity.MAINTENANCE, Activity.REMOVAL, Activity.UPDATE))
-        if drain.cordon is Cordon.OURS and not is_needed:
+        if drain.cordon is Cordon.OURS and not is_needed and not keeps_cordon_of_repair(view, host):
             await uncordon(context, host)
         await context.executor.update_state(lambda state: state.with_treatment(host.name, cordoned=False))
         return

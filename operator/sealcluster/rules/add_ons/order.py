@@ -65,9 +65,19 @@ def wait_for_cluster(view: ClusterView, image: ImageInfo) -> Wait | None:
     return waits.for_step("the registry to hold the images", "distribute-registry")
 
 
+def may_cure_rollout(view: ClusterView, image: ImageInfo) -> bool:
+    """Return True if the rollout waits for failing workloads or for admission, and a change of this application may end that.
+
+    What an application's own commands have installed is not known, so it may have the webhook.
+    """
+    facts = view.cluster.add_ons.get(image.name)
+    may_have_webhook = image.name in view.state.guests and (facts is None or facts.has_webhook)
+    return (bool(view.cluster.pod_refusal) and may_have_webhook) or may_end_stop(view, image)
+
+
 def _wait_for_rollout(view: ClusterView, image: ImageInfo) -> Wait | None:
     """Return the wait for the update of the control plane. The cure of the pod network or of an application goes first, because hosts wait for that."""
-    if may_end_stop(view, image):
+    if may_cure_rollout(view, image):
         return None
     may_cure_network = is_network(view, image) and image.name in view.state.guests
     if may_cure_network and (view.network.faults or is_out_of_order(view, image)):

@@ -7,6 +7,8 @@ rules. A *drain* cordons a Node and evicts its pods. The *budget* is the number 
 - May a host be rebooted now, or its etcd member, API server or controllers be stopped? `disruption.py`
 - How many hosts may be drained at once, and which ones count against `spec.rollout.maxUnavailable`? `drains.py`
 - Does the next drain wait for the objects in `spec.rollout.gates` to be healthy? `health_gates.py`
+- Could the pods that it evicts return? `refused_pods.py`
+- When may a drained host take pods again? `trial.py`
 
 These rules serve all phases, and `maintenance` does nothing but drain. A drain is recorded in the host's `InventoryEntry` and on its
 Node. Whether a host needs a reboot at all is decided in `rules/hosts/operating_system.py`.

@@ -11,11 +11,13 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.hosts.service import Service, service_of
 from sealcluster.core.journal_steps import UNDO_JOIN_JOB
 from sealcluster.core.plan import Action
+from sealcluster.core.ports.workload import OUT_OF_SERVICE
 from sealcluster.core.reuse import cached_property
 from sealcluster.core.state.hosts import Departure
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
+from sealcluster.rules.disruption.trial import fails_trial
 from sealcluster.rules.hosts.operating_system import is_going_down
 from sealcluster.rules.names import running_job
 from sealcluster.rules.removal.local_volumes import keeps_its_pods
@@ -67,7 +69,10 @@ class Budget:
         """Return what this work on the host waits for, or None if the host may be taken out now."""
         view = self._view
         # A drain that has begun always goes on, or two hosts could wait for each other.
-        if is_out_of_service(view, host) or service_of(view, host) is Service.STOPPED:
+        if is_out_of_service(view, host):
+            return None
+        # Containers outlive their kubelet. But nothing that we do can stop those of a host that does not answer.
+        if service_of(view, host) is Service.STOPPED and (host.facts is None or is_off_or_empty(view, host)):
             return None
         ignored = self._ignored_by(host, purpose)
         counted = [hosts for kind, hosts in self._absent.items() if kind not in ignored]
@@ -133,11 +138,26 @@ def is_out_of_service(view: ClusterView, host: HostView) -> bool:
     return is_drained or drain.cordon is Cordon.OURS or is_drain_blocked(view, host)
 
 
+def is_off_or_empty(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host is proved to serve no pods. A Node that is not Ready proves nothing: its containers may run on.
+
+    A host gets pods only from the API, so it has none if its kubelet has not reported since the boot.
+    The taint out-of-service is set only once a BMC or a person has said that the host is off.
+    """
+    node = view.node(host)
+    if node is None or node.ready:
+        return node is None
+    if host.facts is not None:
+        return node.stale and node.boot_id not in ("", host.facts.boot_id)
+    return any(key == OUT_OF_SERVICE for key, _, _ in node.taints)
+
+
 def has_abandoned_drain(view: ClusterView, host: HostView) -> bool:
-    """Return True if a leaving host was dropped in the middle of a drain for other work, and its removal has not begun."""
+    """Return True if a leaving host was dropped in the middle of a drain for other work, and may take pods until its removal begins."""
     assert host.entry is not None
     drain = drain_of(view, host)
-    return drain.cordon is Cordon.OURS and not drain.purposes and not host.entry.has_begun_to_leave
+    is_abandoned = drain.cordon is Cordon.OURS and not drain.purposes and not host.entry.has_begun_to_leave
+    return is_abandoned and not host.untested and service_of(view, host) is not Service.SICK
 
 
 def absence_of(view: ClusterView, host: HostView) -> Absence | None:
@@ -148,7 +168,7 @@ def absence_of(view: ClusterView, host: HostView) -> Absence | None:
         return Absence.AWAITING_JOIN if _has_left_to_join_again(view, host) else None
     if is_going_down(view, host) or host.treatment.boot_id:
         return Absence.TAKEN_OUT
-    if is_out_of_service(view, host):
+    if is_out_of_service(view, host) and not fails_trial(view, host):
         return _absence_for(_purpose_of(view, host))
     service = service_of(view, host)
     if service.fails or service.is_unproved:

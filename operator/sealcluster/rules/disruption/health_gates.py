@@ -15,6 +15,7 @@ from sealcluster.core.plan import Action
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Kind, Wait, WaitCause
 from sealcluster.rules import waits
+from sealcluster.rules.disruption.drains import is_off_or_empty
 from sealcluster.rules.removal.removal_guards import replacement_guard
 from sealcluster.rules.rollout.applications import reason_to_await_applications
 
@@ -25,7 +26,7 @@ def reason_to_await_gates(view: ClusterView, action: Action, starting: Sequence[
     `starting` holds the actions of this kind that start in this pass.
     """
     host = view.hosts[action.host]
-    if _is_down(view, host):
+    if needs_no_gate(view, host):
         return None
     is_update = action.phase == "rollout"
     return (reason_to_await_applications(view, host) if is_update else None) or _reason_to_await_objects(view, host, starting)
@@ -63,13 +64,9 @@ def _wait_for_host(host: HostView) -> Wait:
     return waits.update(host.name)
 
 
-def _is_down(view: ClusterView, host: HostView) -> bool:
-    """Return whether the host already serves no pods. Holding it protects nothing, and the action may be its repair.
-
-    A host that only starts no new pods is not down: those that it has may hold the last healthy replica.
-    """
-    serves_nothing = view.node(host) is None or service_of(view, host) in (Service.STOPPED, Service.NOT_READY)
-    return serves_nothing or _has_passed_gates(view, host)
+def needs_no_gate(view: ClusterView, host: HostView) -> bool:
+    """Return whether holding the host protects nothing: it is proved to be off or empty, or its drain has begun."""
+    return is_off_or_empty(view, host) or _has_passed_gates(view, host)
 
 
 def _has_passed_gates(view: ClusterView, host: HostView) -> bool:

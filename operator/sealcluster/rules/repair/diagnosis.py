@@ -12,6 +12,7 @@ from sealcluster.core.safety.activities import Activity
 from sealcluster.core.safety.permits import UPKEEP
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption.disruption import is_stopping
+from sealcluster.rules.disruption.refused_pods import WAY_OUT
 from sealcluster.rules.hosts.missing_data import remedy_for_missing_data
 
 WRONG_CLOCK = 300.0
@@ -75,10 +76,10 @@ def _of_whole_cluster(view: ClusterView) -> Iterator[Diagnosis]:
     for name, refusal in view.cluster.stale_leases.items():
         text = f"no {name} renews its Lease: {refusal}" if refusal else f"no {name} renews its Lease"
         remedy = "fix or delete what refuses the write" if refusal else f"read the log of {name} on the control-plane hosts"
-        yield Diagnosis("", Symptom(Part.LEASE, name, text, remedy))
+        yield Diagnosis("", Symptom(Part.LEASE, name, text, f"{remedy}; {WAY_OUT}"))
     if view.cluster.pod_refusal:
         text = f"the API server admits no pod: {view.cluster.pod_refusal}"
-        yield Diagnosis("", Symptom(Part.ADMISSION, "", text, "fix or delete what refuses the write"))
+        yield Diagnosis("", Symptom(Part.ADMISSION, "", text, f"fix or delete what refuses the write; {WAY_OUT}"))
 
 
 def _true_time(view: ClusterView) -> float:

@@ -25,7 +25,7 @@ from sealcluster.rules import waits
 from sealcluster.rules.commands import repair_command
 from sealcluster.rules.disruption.disruption import reason_to_keep_quorum
 from sealcluster.rules.disruption.drains import Budget
-from sealcluster.rules.names import running_job
+from sealcluster.rules.names import BOOTED_STEP, running_job
 from sealcluster.rules.power.repair import REPAIR_LASTS
 from sealcluster.rules.repair.diagnosis import own_symptoms
 from sealcluster.rules.repair.foreign_files import Cause, broken_configuration, obstacle_to_start, suspected_cause
@@ -50,7 +50,7 @@ DRAIN = ActionType("drain", "drain before its {subject}", Stops.ETCD)
 INTERRUPTIONS = (DRAIN, REBOOT, REBUILD)
 RECORDING = UPKEEP.also_during(*(activity for activity in Activity if activity is not Activity.DELETION))
 """The permit of actions that only write the record."""
-BOOTED = ActionType("booted", "record the end of its reboot", Stops.NOTHING, permit=RECORDING)
+BOOTED = ActionType(BOOTED_STEP, "record the end of its reboot", Stops.NOTHING, permit=RECORDING)
 
 EVICTION = "eviction"
 """The name under which the drain of a Node that is not Ready is recorded. It lacks the checks that a Ready one needs."""

@@ -25,10 +25,18 @@ from sealcluster.rules.commands import request_command
 from sealcluster.rules.hosts.host_scripts import scripts_to_approve, task_text
 from sealcluster.rules.kubeadm.kubernetes_versions import snapshot_from
 from sealcluster.rules.names import PLAN_DIGEST_LENGTH
+from sealcluster.rules.rollout.removed_apis import approval_tokens, are_removals_approved, describe_removals, without_metrics
+
+_UPDATE_CLIENT = "update that client; the audit log marks its requests with k8s.io/removed-release"
 
 
 def plan_digest(view: ClusterView) -> str:
-    """Return the digest by which a rollout is approved.
+    """Return the value by which a rollout is approved, together with the loss of the APIs in use that it removes."""
+    return "-".join((_updates_digest(view), *approval_tokens(view)))
+
+
+def _updates_digest(view: ClusterView) -> str:
+    """Return the digest that `spec.rollout.approval` asks for.
 
     While the pod network has an update, one digest covers that and the hosts. Once approved, it holds until both are done.
     """
@@ -83,6 +91,22 @@ def missing_approval(view: ClusterView, phase: str) -> Problem | None:
     return _unapproved(view, phase, "the hosts and the pod network" if has_network_update(view) else "the hosts")
 
 
+def unapproved_removals(view: ClusterView, phase: str) -> Problem | None:
+    """Return the problem of an upgrade that removes APIs in use. It waits whatever `spec.rollout.approval` says, because it is hard to undo."""
+    return None if are_removals_approved(view) else _request_for_approval(view, phase, "the hosts")
+
+
+def api_warnings(view: ClusterView) -> Iterator[str]:
+    """Yield a warning for each requested API that the upgrade removes, and one for API servers without metrics."""
+    yield from (f"{text}: {_UPDATE_CLIENT}" for text in describe_removals(view))
+    if silent := without_metrics(view):
+        command = request_command(view, APPROVE_ANNOTATION, plan_digest(view))
+        yield (
+            "requests for APIs that the upgrade removes may have gone unnoticed: "
+            f"no metrics from the API server on {', '.join(silent)}; to upgrade without them: {command}"
+        )
+
+
 def awaited_by_network(view: ClusterView, image: ImageInfo, phase: str) -> Problem | None:
     """Return the missing approval, or else the closed window, that this application waits for as an update of the pod network."""
     if not is_network_update(view, image):
@@ -96,12 +120,17 @@ def awaited_by_network(view: ClusterView, image: ImageInfo, phase: str) -> Probl
 
 def _unapproved(view: ClusterView, phase: str, what: str) -> Problem | None:
     """Return the problem that asks a person to approve the rollout, unless that has happened."""
+    return None if is_approved(view.state, view.annotations, _updates_digest(view)) else _request_for_approval(view, phase, what)
+
+
+def _request_for_approval(view: ClusterView, phase: str, what: str) -> Problem:
+    """Return the problem with the command that approves the rollout. It names each API whose loss that approves too."""
     wanted = plan_digest(view)
-    if is_approved(view.state, view.annotations, wanted):
-        return None
     text = f"update {wanted} of {what} waits for its approval"
-    command = request_command(view, APPROVE_ANNOTATION, wanted)
-    return Problem(Reason.AWAITING_APPROVAL, text, phase=phase, remedy=f"approve it: {command}", cluster=True)
+    remedy = f"approve it: {request_command(view, APPROVE_ANNOTATION, wanted)}"
+    if removals := "; ".join(describe_removals(view)):
+        text, remedy = f"{text}: {removals}", f"{_UPDATE_CLIENT}; then {remedy}"
+    return Problem(Reason.AWAITING_APPROVAL, text, phase=phase, remedy=remedy, cluster=True)
 
 
 def missing_restore(view: ClusterView, phase: str) -> Problem:

@@ -92,8 +92,9 @@ def update_begun(view: ClusterView, host: HostView) -> bool:
         return False
     if _is_being_configured(view, host) or host.name in view.updates.updating:
         return True
-    is_drained = drained_for(host.entry) is not None
-    return is_drained or drain_of(view, host).has_planned_cordon
+    # A host may keep our cordon for long, until it passes its tests. Later settings still wait for their turn there.
+    awaits_uncordon = drain_of(view, host).has_planned_cordon and not needs_settings(view, host)
+    return drained_for(host.entry) is not None or awaits_uncordon
 
 
 def _is_being_configured(view: ClusterView, host: HostView) -> bool:

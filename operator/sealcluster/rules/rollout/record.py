@@ -10,11 +10,12 @@ from sealcluster.rules.kubeadm.kubernetes_versions import reached_version
 from sealcluster.rules.rollout.held_workers import held_beyond_skew
 from sealcluster.rules.rollout.kube_proxy import with_proxy_recorded
 from sealcluster.rules.rollout.progress import update_begun, waits_for_update
+from sealcluster.rules.rollout.removed_apis import with_apis_recorded
 
 
 def with_updates_recorded(view: ClusterView, state: StateRecord) -> StateRecord:
-    """Return the record with what the hosts and kube-proxy run."""
-    return with_proxy_recorded(view, _with_hosts_recorded(view, state))
+    """Return the record with what the hosts and kube-proxy run, and with the APIs in use that their upgrade removes."""
+    return with_apis_recorded(view, with_proxy_recorded(view, _with_hosts_recorded(view, state)))
 
 
 def _with_hosts_recorded(view: ClusterView, state: StateRecord) -> StateRecord:

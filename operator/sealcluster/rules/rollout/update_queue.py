@@ -16,6 +16,7 @@ from sealcluster.rules import waits
 from sealcluster.rules.adoption.conversion import ready_for_conversion
 from sealcluster.rules.disruption.disruption import first_obstacle, reason_not_to_disrupt
 from sealcluster.rules.disruption.drains import Budget, max_unavailable
+from sealcluster.rules.disruption.trial import fails_trial
 from sealcluster.rules.etcd.snapshots import update_awaiting_snapshot
 from sealcluster.rules.etcd.versions import needed_patch, waiting_for_member_patch
 from sealcluster.rules.hosts.host_scripts import due_scripts, script_in_doubt
@@ -29,7 +30,7 @@ from sealcluster.rules.registry.registry_access import reason_to_await_reopening
 from sealcluster.rules.removal.removal_guards import outdated_until_replaced
 from sealcluster.rules.rollout import flag_check
 from sealcluster.rules.rollout.applications import gives_way_to_cure, has_former_update
-from sealcluster.rules.rollout.approval import closed_window, missing_approval, reason_to_await_network
+from sealcluster.rules.rollout.approval import closed_window, missing_approval, reason_to_await_network, unapproved_removals
 from sealcluster.rules.rollout.last_replicas import gives_way_for_room, reason_to_await_replicas
 from sealcluster.rules.rollout.progress import begins_with_drain, earlier_update_failed, is_held_back, spec_changed
 from sealcluster.rules.rollout.removed_apis import must_ask_api_servers
@@ -53,7 +54,7 @@ class UpdateQueue:
         self._begun = begun
         replaced = outdated_until_replaced(view)
         self._spec_changed = bool(replaced) or any(spec_changed(view, host) for host in waiting)
-        self._missing_approval = missing_approval(view, phase) if self._spec_changed else None
+        self._missing_approval = (missing_approval(view, phase) or unapproved_removals(view, phase)) if self._spec_changed else None
         self._closed_window = closed_window(view, phase) if waiting or replaced else None
 
         self.waiting = list(waiting)
@@ -84,7 +85,7 @@ class UpdateQueue:
 
         They take pods until then, or two hosts would be unavailable.
         """
-        drained = [host for host in self._queue if _is_drained_for_update(self._view, host)]
+        drained = [host for host in self._queue if _is_drained_for_update(self._view, host) and not fails_trial(self._view, host)]
         if self._missing_approval is not None:
             return drained
         return [host for host in drained if self._comes_later(host)]

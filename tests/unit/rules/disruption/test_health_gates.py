@@ -5,12 +5,27 @@ from dataclasses import replace
 from sealcluster.api.conditions import Reason
 from sealcluster.core.disruption.health_gates import GateVerdict
 from sealcluster.core.plan import Failure, Problem
+from sealcluster.core.ports.workload import OUT_OF_SERVICE
 from sealcluster.core.state.hosts import MAINTENANCE
 from sealcluster.core.waits import Kind, WaitCause, cause_of
 from sealcluster.rules.disruption.health_gates import reason_to_await_gates
 from tables import in_words, table
 from unit.core import views
-from unit.core.situations import cluster, entry, having, in_maintenance, no_node, node, removed, spec, unclaimed, under_way, unreachable
+from unit.core.drain_situations import sick
+from unit.core.situations import (
+    cluster,
+    entry,
+    facts,
+    having,
+    in_maintenance,
+    no_node,
+    node,
+    removed,
+    spec,
+    unclaimed,
+    under_way,
+    unreachable,
+)
 
 GATED = spec(rollout={"gates": [{"apiVersion": "longhorn.io/v1beta2", "kind": "Volume", "condition": "Healthy"}]})
 
@@ -33,6 +48,7 @@ def cordoned(name):
 
 CLOSED = verdict("a volume", unhealthy=True)
 PARKED = [removed("w2"), cordoned("w2"), entry("w2", drained=MAINTENANCE)]
+SILENT = [node("w1", ready=False, stale=True, boot_id="boot"), facts("w1", boot_id="boot")]
 BY_HAND = node("w1", unschedulable=True)
 
 
@@ -45,7 +61,16 @@ BY_HAND = node("w1", unschedulable=True)
         "they have yet to settle": (verdict("30 s"), Kind.TIME),
         "an object is unhealthy": (CLOSED, Kind.HEALTH),
         "the spec has no gates": (spec(rollout={}), None),
-        "the host serves no pods anyway": ([CLOSED, node("w1", ready=False)], None),
+        "its Node is not Ready, and may serve": ([CLOSED, SILENT], Kind.HEALTH),
+        "its containers outlive its kubelet": ([CLOSED, SILENT, sick("w1")], Kind.HEALTH),
+        "it may only be cut off": ([CLOSED, SILENT, unreachable("w1")], Kind.HEALTH),
+        "its kubelet has not reported since a boot": ([CLOSED, SILENT, facts("w1", boot_id="later")], None),
+        "the Node may know the later boot": ([CLOSED, SILENT, facts("w1", boot_id="other"), node("w1", stale=False)], Kind.HEALTH),
+        "its BMC or a person has said that it is off": (
+            [CLOSED, SILENT, unreachable("w1"), node("w1", taints=((OUT_OF_SERVICE, "", "NoExecute"),))],
+            None,
+        ),
+        "it has no Node": ([CLOSED, no_node("w1")], None),
         "its drain has begun": ([CLOSED, cordoned("w1")], None),
         "its drain has ended": ([CLOSED, entry("w1", drained="boot")], None),
         "a person has cordoned it": ([CLOSED, BY_HAND, blocked("w2")], Kind.HEALTH),
