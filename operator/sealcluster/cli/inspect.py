@@ -28,7 +28,7 @@ from sealcluster.core.ports import Management
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine import Report
-from sealcluster.engine.records.state_store import created_from
+from sealcluster.engine.records.state_store import immutable_values
 from sealcluster.read_only import ReadOnlyManagement
 from sealcluster.render.kubeadm.value_types import type_errors
 from sealcluster.rules.adoption.conversion import hosts_to_compare, target, without_rewritten_parts
@@ -55,7 +55,7 @@ def in_force(cluster: SealCluster, state: StateRecord | None) -> Request:
 async def from_operator(records: Management, namespace: str, body: Mapping[str, Any] | None, request: Request) -> Subject:
     """Returns the subject that the operator would have after `kubectl apply` of the request. `body` is the present object, if any."""
     state, spec = (await records.load_state())[0], request.cluster.spec
-    made = await created_from(records, spec)
+    made = immutable_values(state)
     if problems := type_errors(spec, state) or validate_change(made, spec) or subnet_errors(spec, made):
         raise InvalidSealCluster(problems)
     if request.login != LoginOptions():

@@ -219,7 +219,7 @@ def validate_request(context: Context, records: Records, before: SealCluster | N
     if before is not None and not cluster.deleting:
         _refuse_deleting(before)
     refuse_wrong_types(context, cluster)
-    made_from = context.environment.run(created_from(records.management, (before or cluster).spec))
+    made_from = context.environment.run(created_from(records.management))
     problems = validate_change(made_from, cluster.spec) or subnet_errors(cluster.spec, made_from)
     if problems := problems or _second_networks(context, records, before, cluster):
         raise InvalidSealCluster(problems)

@@ -78,7 +78,7 @@ def test_a_record_of_a_release_that_did_not_write_it_down_is_adopted_once():
         assert plane.ready()
         assert plane.record().made_from == made
         written = [path for verb, path in plane.kube.requests[known:] if verb != "GET" and path.endswith("/demo-state")]
-        assert len(written) == 2, "taken from the spec, then taken over"
+        assert len(written) == 1, "it is taken over"
         assert sum(plane.model.ledger.starts.values()) == done
         plane.submit(specs.spec(1, **documents("30")))
         await restart(plane)

@@ -35,8 +35,8 @@ def test_a_quota_that_an_earlier_release_recorded_with_the_other_settings_may_ch
     old, new = (with_flags({"quota-backend-bytes": quota, "log-level": "warn"}) for quota in ("1000", "2000"))
     whole = hashlib.sha256(json.dumps(old.kubeadm.cluster["etcd"], sort_keys=True).encode()).hexdigest()
     made = {**made_from(old), ETCD: f"sha256:{whole}"}
-    record = StateRecord("id", init=InitRecord(etcd_cluster_id="1"), made_from=made, accepted=old.dump())
-    assert with_accepted(record, old) == record, "it is left alone"
+    record = StateRecord("id", init=InitRecord(etcd_cluster_id="1"), made_from=made, accepted=old.dump()).migrated()
+    assert with_accepted(record, old).as_stored().made_from == made, "it is left alone"
     assert validate_change(immutable_values(record), new) == []
     changed = with_accepted(record, new)
     assert (changed.accepted, validate_change(changed.made_from, new)) == (new.dump(), [])

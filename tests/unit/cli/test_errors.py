@@ -8,6 +8,7 @@ import pytest
 import yaml
 
 from sealcluster.cli.state import cluster_lock
+from sealcluster.core.state import StateRecord
 from simulator.model.images import CNI, ROOTFS
 
 
@@ -206,7 +207,7 @@ def test_a_state_record_without_made_from_is_completed(cli, apply, manifest):
     manifest["spec"]["kubeadm"] = {"init": {"nodeRegistration": {"ignorePreflightErrors": ["Mem"]}}}
     done = apply(manifest)
     assert (done.code, "spec.kubeadm.init: cannot be changed" in done.err) == (2, True)
-    assert json.loads(path.read_text())["made_from"] == made
+    assert StateRecord.loads(path.read_text()).made_from == made
 
 
 def test_a_change_during_kubeadm_init_is_reported_as_immutable(cli, apply, manifest):

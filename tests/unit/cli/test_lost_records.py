@@ -101,6 +101,7 @@ NOT_RECOVERED = {
     "guests": "their times are those of the hosts' journals",
     "rootfs": "`images` has the same digests",
     "pod_networks": "the accepted spec names the network until it is applied again, as in a cluster of 0.4.0",
+    "derived": "it is not stored",
     "ecdsa_keys": "RSA suits every cluster",
 }
 """The fields of the state record that may differ after a recovery without a copy, each with the reason."""

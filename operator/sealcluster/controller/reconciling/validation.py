@@ -84,7 +84,7 @@ class Validator:
     async def _immutable_field_errors(self, cluster: SealCluster) -> list[FieldError]:
         """Compare the spec with the one that the cluster was created from. That one is in the state record, whatever specs came in between."""
         if not self._supervisor.has_engine:
-            self._created_from = await created_from(self._resource.management, cluster.spec)
+            self._created_from = await created_from(self._resource.management)
         elif self._supervisor.report is not None:
             self._created_from = immutable_values(self._supervisor.report.view.state)
         return validate_change(self._created_from, cluster.spec) or subnet_errors(cluster.spec, self._created_from)

@@ -10,7 +10,7 @@ other. Keys and current passwords are stored elsewhere.
 
 `StateRecord` is the whole. It is immutable: its methods return changed copies, which phases store through `Executor.update_state`. Its parts
 are in the modules of this package, by topic, and `codec` turns them into JSON. Older and newer releases read the same record, so fields are never
-renamed or removed, and each new one is marked `StoredIfSet`.
+renamed or removed, and each new one is marked `StoredIfSet`. `migration` fills in what an older record lacks.
 """
 
 from __future__ import annotations
@@ -29,6 +29,7 @@ from sealcluster.core.state.hosts import Departure, FirstKey, InventoryEntry
 from sealcluster.core.state.images import ImageRecord
 from sealcluster.core.state.keys import EncryptionRecord, RotationRecord
 from sealcluster.core.state.kubeadm import InitRecord
+from sealcluster.core.state.migration import Derived, derive_made_from, derive_pod_networks
 from sealcluster.core.state.power import BmcRecord, Outage
 from sealcluster.core.state.removal import NO_MACHINE, LostClaim, RemovedMachine, UnlistedLoss
 from sealcluster.core.state.repair import Treatment
@@ -99,8 +100,7 @@ class StateRecord(Record):
     keeps_images: StoredIfSet[bool] = False
     """True if hosts keep a copy of the images. Clusters of earlier releases get it with their next change or retry."""
     made_from: Mapping[str, str] = field(default_factory=dict)
-    """Spec fields that are fixed after creation, with their values at the start of `kubeadm init` (`api.made_from`). Empty in records of releases
-    that did not store them."""
+    """Spec fields that are fixed after creation, with their values at the start of `kubeadm init` (`api.made_from`)."""
     proxy_settings: StoredIfSet[str] = ""
     """Identifies the settings that the pods of kube-proxy have read, which they do only when they start (`rules.rollout.kube_proxy`).
     Empty: they run with those in `made_from`."""
@@ -213,6 +213,8 @@ class StateRecord(Record):
     rebuild: str = ""
     """Digest (SHA-256, hex) of the snapshot of etcd from which `kubeadm init` has to build the control plane again, because all its hosts were lost.
     Empty: no such thing was asked for, or it is done."""
+    derived: Mapping[str, Derived] = field(default_factory=dict, compare=False, repr=False)
+    """By the name of the field: what `migrated` has filled in. This is not stored."""
 
     @property
     def current_generation(self) -> Generation:
@@ -369,13 +371,31 @@ class StateRecord(Record):
         """A copy without a result for the application image."""
         return replace(self, guests={name: record for name, record in self.guests.items() if name != image})
 
+    def migrated(self) -> StateRecord:
+        """A copy with what an earlier release has not recorded, as far as the accepted spec tells it."""
+        found = {
+            "made_from": derive_made_from(self.accepted, self.made_from) if self.init.initialized or self.rebuild else None,
+            "pod_networks": None if self.pod_networks else derive_pod_networks(self.accepted, self.guests),
+        }
+        derived = {name: each for name, each in found.items() if each is not None}
+        values: dict[str, Any] = {name: each.value for name, each in derived.items()}
+        return replace(self, derived={**self.derived, **derived}, **values)
+
+    def as_stored(self) -> StateRecord:
+        """A copy without what the next reader would derive again."""
+        values: dict[str, Any] = {name: each.to_store(getattr(self, name), self.accepted) for name, each in self.derived.items()}
+        return replace(self, derived={}, **values)
+
     def dumps(self) -> str:
         """Serializes to JSON in a stable order, with the number of the format."""
         indent = 1 if len(self.inventory) <= MAX_INDENTED else None
         inventory = {name: replace(entry, roles=tuple(SEALOS_ROLES[r] for r in entry.roles)) for name, entry in self.inventory.items()}
         number = FORMAT if self.rotation.unfinished else USUAL_FORMAT
         return json.dumps(
-            {"format": number, **stored_fields(self), "inventory": inventory}, sort_keys=True, indent=indent, default=stored_fields
+            {"format": number, **stored_fields(self.as_stored()), "inventory": inventory},
+            sort_keys=True,
+            indent=indent,
+            default=stored_fields,
         )
 
     @classmethod
@@ -393,7 +413,7 @@ class StateRecord(Record):
             roles = {stored: str(role) for role, stored in SEALOS_ROLES.items()}
             for entry in data.get("inventory", {}).values():
                 entry["roles"] = [roles[role] for role in entry.get("roles", ())]
-            return cast("StateRecord", parse(cls, data))
+            return cast("StateRecord", parse(cls, data)).migrated()
         except (TypeError, AttributeError, KeyError) as error:
             raise ValueError(f"reading the state record: {error}") from error
 

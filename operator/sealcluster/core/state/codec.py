@@ -7,7 +7,7 @@ that is unknown is kept, and a new field is not written until it has a value.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field, is_dataclass
+from dataclasses import dataclass, field, fields, is_dataclass
 from functools import cache
 from typing import Annotated, Any, TypeVar, cast, get_args, get_origin, get_type_hints
 
@@ -44,8 +44,9 @@ def parse(kind: Any, value: Any) -> Any:
 
 @cache
 def _types(kind: type) -> dict[str, Any]:
-    """Types of the fields that are stored."""
-    return {name: hint for name, hint in get_type_hints(kind).items() if name != "unknown"}
+    """Types of the fields that are stored under their names. These are the ones that count when two records are compared."""
+    hints = get_type_hints(kind)
+    return {each.name: hints[each.name] for each in fields(kind) if each.compare}
 
 
 @cache

@@ -12,14 +12,14 @@ from sealcluster.api import DeletionPolicy, SealClusterSpec
 from sealcluster.api.conditions import Reason
 from sealcluster.api.network import SEALOS_SUBNETS
 from sealcluster.api.subnets import with_subnets
-from sealcluster.api.validation.immutable_fields import built_into_hosts, made_from, validate_change, with_tunable_etcd
+from sealcluster.api.validation.immutable_fields import built_into_hosts, validate_change
 from sealcluster.core.errors import Fenced, SealError, StateConflict, TransientError
 from sealcluster.core.ports import Management
 from sealcluster.core.safety.activities import has_existed
 from sealcluster.core.state import TAKEOVERS, StateRecord
 from sealcluster.rules.add_ons.configs import with_changed_configs
 from sealcluster.rules.add_ons.inputs import with_abandoned_add_ons
-from sealcluster.rules.add_ons.single_network import with_networks_remembered
+from sealcluster.rules.add_ons.single_network import with_former_refs
 from sealcluster.rules.power.requests import with_maintenances_ended
 from sealcluster.rules.records.generations import spec_parts
 from sealcluster.rules.records.running_spec import accepted_spec, with_running_spec_saved
@@ -228,24 +228,13 @@ def with_accepted(record: StateRecord, spec: SealClusterSpec) -> StateRecord:
     The record stays as it is if the spec was changed during `kubeadm init`, so that it does not fit the new cluster.
     """
     if validate_change(record.made_from, spec):
-        made = _made_from(record)
-        if validate_change(made, spec):
-            return record
-        record = replace(record, made_from=made)
+        return record
     dumped = spec.dump()
     record = with_changed_configs(record, dumped.get("configs", ()))
     record = with_abandoned_add_ons(record, spec)
-    record = with_networks_remembered(record, spec)
+    record = with_former_refs(record, spec)
     record = with_maintenances_ended(record, spec)
-    return replace(with_running_spec_saved(record, dumped), accepted=dumped)
-
-
-def _made_from(record: StateRecord) -> Mapping[str, str]:
-    """Return the record's immutable values. The digest of an earlier release may include flags of etcd that can change by now."""
-    if not record.accepted.get("kubeadm", {}).get("cluster", {}).get("etcd"):
-        return record.made_from
-    accepted = accepted_spec(record)
-    return record.made_from if accepted is None else with_tunable_etcd(record.made_from, accepted)
+    return replace(with_running_spec_saved(record, dumped), accepted=dumped).migrated()  # the first release stored no spec
 
 
 def is_change(record: StateRecord, spec: SealClusterSpec) -> bool:
@@ -264,7 +253,7 @@ def immutable_values(record: StateRecord | None) -> Mapping[str, str]:
     if record is None:
         return {}
     if record.init.initialized:
-        return _made_from(record)
+        return record.made_from
     if not record.inventory:
         return {}
     spec = accepted_spec(record)
@@ -274,9 +263,8 @@ def immutable_values(record: StateRecord | None) -> Mapping[str, str]:
 def with_recorded_subnets(spec: SealClusterSpec, record: StateRecord) -> SealClusterSpec:
     """Return the spec with the networks of this record where it names none, or with the defaults if no host was touched yet."""
     made = immutable_values(record)
-    if has_existed(record):  # an early release recorded nothing, and a rebuild begins without an initialised cluster
-        accepted = record.accepted.get("network", {})
-        made = {**{f"spec.network.{name}": accepted.get(name, subnet) for name, subnet in SEALOS_SUBNETS.items()}, **record.made_from}
+    if has_existed(record):  # a rebuild begins without an initialised cluster, and a cluster never gets the defaults of a new one
+        made = {**{f"spec.network.{name}": subnet for name, subnet in SEALOS_SUBNETS.items()}, **record.made_from}
     return with_subnets(spec, made)
 
 
@@ -293,14 +281,6 @@ async def record_retention(management: Management) -> None:
         await management.save_state(replace(record, accepted=accepted), version)
 
 
-async def created_from(management: Management, spec: SealClusterSpec) -> Mapping[str, str]:
-    """Load the stored record, and return its `immutable_values`.
-
-    An early release did not record them. They are then taken from `spec`, the last one known, and recorded: the only
-    write here.
-    """
-    record, version = await management.load_state()
-    if record is not None and record.init.initialized and not record.made_from:
-        record = replace(record, made_from=made_from(with_recorded_subnets(spec, record)))
-        await management.save_state(record, version)
-    return immutable_values(record)
+async def created_from(management: Management) -> Mapping[str, str]:
+    """Load the stored record, and return its `immutable_values`."""
+    return immutable_values((await management.load_state())[0])

@@ -17,26 +17,13 @@ from sealcluster.rules.records.running_spec import accepted_spec
 Networks = Mapping[str, NetworkRecord]
 
 
-def installed_networks(state: StateRecord) -> Networks:
-    """Return the pod networks whose installation has begun, by the name of their entry.
+def with_former_refs(state: StateRecord, spec: SealClusterSpec) -> StateRecord:
+    """Return the record in which each changed application keeps its reference, if no pod network is on record. Call it before the spec is accepted.
 
-    Earlier releases did not record them, so there the last accepted spec tells.
-    """
-    accepted = None if state.pod_networks or not state.guests else accepted_spec(state)
-    if accepted is None:
-        return state.pod_networks
-    return {entry.name: NetworkRecord(entry.ref) for entry in network_entries(accepted) if entry.name in state.guests}
-
-
-def with_networks_remembered(state: StateRecord, spec: SealClusterSpec) -> StateRecord:
-    """Return the record with the pod networks of an earlier release. This must be called before the record accepts other images.
-
-    If only its label makes an image a pod network, the spec does not tell which entry that is. So each changed one keeps its reference.
+    An earlier release may have installed one from an image that only its label makes a pod network. The spec does not tell which entry that is.
     """
     if state.pod_networks or state.accepted.get("images") == spec.dump().get("images"):
         return state
-    if networks := installed_networks(state):
-        return replace(state, pod_networks=networks)
     for name, record in state.guests.items():
         entry, applied = spec.image(name), state.images.get(name)
         if applied is not None and not record.former_ref and (entry is None or entry.ref != applied.ref):
@@ -48,7 +35,7 @@ def with_network_recorded(view: ClusterView, image: ImageInfo, state: StateRecor
     """Return the record for an application that is being applied. A pod network takes the place of those that the spec lacks."""
     if not is_network(view, image):
         return state
-    others = {name: record for name, record in installed_networks(view.state).items() if view.spec.image(name) is not None}
+    others = {name: record for name, record in view.state.pod_networks.items() if view.spec.image(name) is not None}
     return replace(state, pod_networks={**others, image.name: NetworkRecord(image.ref, settings_digest(view, image))})
 
 
@@ -57,7 +44,7 @@ def refused_networks(state: StateRecord, spec: SealClusterSpec) -> list[FieldErr
 
     `check_single_network` judges the rest: images that only their label makes a pod network, and failed installations.
     """
-    installed = {name: record for name, record in installed_networks(state).items() if not _has_failed(state, name)}
+    installed = {name: record for name, record in state.pod_networks.items() if not _has_failed(state, name)}
     errors = []
     for entry in network_entries(spec):
         first = rival_of(entry, installed, spec)
@@ -82,12 +69,12 @@ def check_single_network(view: ClusterView, image: ImageInfo) -> None:
 
 
 def _observed_networks(view: ClusterView) -> Networks:
-    """Return the pod networks of which the cluster has something. If none is on record, the images know better than their names."""
+    """Return the pod networks of which the cluster has something. If none is stored, the images know better than the migration, which has only their names."""
     state = view.state
-    networks = state.pod_networks
+    networks = state.as_stored().pod_networks
     if not networks:
         applied = (image for image in view.applications if is_network(view, image) and image.name in state.guests)
-        deleted = {name: record for name, record in installed_networks(state).items() if view.spec.image(name) is None}
+        deleted = {name: record for name, record in state.pod_networks.items() if view.spec.image(name) is None}
         listed = {image.name: NetworkRecord(state.guests[image.name].former_ref or image.ref) for image in applied}
         networks = deleted | listed or _suspects(view)
     return {name: record for name, record in networks.items() if not _has_left_nothing(view, name)}

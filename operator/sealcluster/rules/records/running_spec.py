@@ -18,6 +18,7 @@ from sealcluster.core.images.resolved import version_numbers
 from sealcluster.core.plan import Hold, Problem
 from sealcluster.core.safety.activities import has_existed
 from sealcluster.core.state import StateRecord
+from sealcluster.core.state.migration import parsed_spec
 from sealcluster.core.state.rollout import RanRecord
 from sealcluster.core.versions.upgrade_path import minor
 from sealcluster.core.view import ClusterView
@@ -30,12 +31,7 @@ _ROLLED_OUT = ("adopt", "images", "env", "configs", "network", "kubeadm")
 
 def accepted_spec(record: StateRecord | None) -> SealClusterSpec | None:
     """Return the last accepted spec; None if there is none, or if this release cannot read what another one wrote."""
-    if record is None or not record.accepted:
-        return None
-    try:
-        return SealClusterSpec.model_validate(record.accepted)
-    except ValueError:
-        return None
+    return None if record is None else parsed_spec(record.accepted)
 
 
 def with_running_spec_saved(state: StateRecord, spec: Mapping[str, Any]) -> StateRecord:

@@ -30,7 +30,7 @@ def spec_with(*entries):
 
 
 def left_by_earlier_release(*entries, result=DONE):
-    return StateRecord("id", accepted=spec_with(*entries).dump(), guests={entry["name"]: result for entry in entries})
+    return StateRecord("id", accepted=spec_with(*entries).dump(), guests={entry["name"]: result for entry in entries}).migrated()
 
 
 EDITS = {
@@ -71,7 +71,7 @@ def test_the_record_remembers_a_network_whose_entry_is_deleted():
 
 
 def test_the_record_of_an_earlier_release_stays_as_it_is_without_an_edit():
-    assert with_accepted(left_by_earlier_release(BUILT_IN), spec_with(BUILT_IN)).pod_networks == {}
+    assert with_accepted(left_by_earlier_release(BUILT_IN), spec_with(BUILT_IN)).as_stored().pod_networks == {}
 
 
 def test_the_records_alone_do_not_judge_a_failed_installation():
