@@ -81,18 +81,15 @@ class NotFound(TerminalError):
 class Refused(TerminalError):
     """The API server refuses this request permanently.
 
-    `status`: HTTP code. `named`: the answer names the invalid field or object. `fields`: the path of each invalid field, with what is wrong.
+    `status`: HTTP code. `named`: the answer names the invalid field or object.
     """
 
     default_reason = Reason.STORAGE_REFUSED
 
-    def __init__(
-        self, message: str, *, status: int, remedy: str = "", named: bool = True, fields: tuple[tuple[str, str], ...] = ()
-    ) -> None:
+    def __init__(self, message: str, *, status: int, remedy: str = "", named: bool = True) -> None:
         super().__init__(message, remedy=remedy)
         self.status = status
         self.named = named
-        self.fields = fields
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,18 +140,18 @@ def error_of(answer: ApiResponse, doing: str) -> SealError:
         case 403:
             return Refused(message, status=403, remedy="grant this verb in the operator's Role")
         case 408 | 429:
-            causes = tuple(cause for _, cause in _causes(status.get("details")))
+            causes = _causes(status.get("details"))
             return Unavailable(message, answered=True, retry_after=answer.retry_after(), retryable=not causes, causes=causes)
         case 500 if UNDECLARED in text:
             return Refused(message, status=500, remedy=UPDATE_CRD)
         case code if code >= 500:
             return Unavailable(message, answered=True, retry_after=answer.retry_after())
         case code:
-            return Refused(message, status=code, named=bool(status.get("details")), fields=_causes(status.get("details")))
+            return Refused(message, status=code, named=bool(status.get("details")))
 
 
-def _causes(details: object) -> tuple[tuple[str, str], ...]:
-    """Return the field and the message of each cause."""
+def _causes(details: object) -> tuple[str, ...]:
+    """Return the message of each cause."""
     causes = details.get("causes") if isinstance(details, dict) else None
     entries = [cause for cause in causes if isinstance(cause, dict)] if isinstance(causes, list) else []
-    return tuple((str(cause.get("field", "")), str(cause.get("message", ""))[:_LONGEST_MESSAGE]) for cause in entries)
+    return tuple(str(cause.get("message", ""))[:_LONGEST_MESSAGE] for cause in entries)
