@@ -16,6 +16,9 @@ KIND = "SealCluster"
 PLURAL = "sealclusters"
 API_VERSION: Literal["sealcluster.io/v1alpha1"] = "sealcluster.io/v1alpha1"
 
+LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
+"""The annotation in which a client-side `kubectl apply` keeps the manifest as it was given."""
+
 RETRY_ANNOTATION = f"{GROUP}/retry"
 """A new value makes the operator forget recorded failures and retry now. status.lastHandledRetryAt holds the last value that was
 handled."""

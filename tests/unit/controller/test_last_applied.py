@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from sealcluster.controller.reconciling.last_applied import LAST_APPLIED, with_applied_selectors
+from sealcluster.api.cluster import LAST_APPLIED
+from sealcluster.controller.reconciling.last_applied import with_applied_selectors
 
 
 def applied(**script):

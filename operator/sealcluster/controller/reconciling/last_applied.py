@@ -1,7 +1,7 @@
 """Finds the nulls that a client-side `kubectl apply` has dropped from the selectors of host scripts.
 
 An unset variable of a template leaves such a null, and without it the script would run on more hosts. The CRD lets the API server keep it,
-but kubectl and Argo CD drop it before they send the object. Only their annotation still has it.
+but kubectl drops it before it sends the object. Only its annotation still has it.
 """
 
 import json
@@ -9,8 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from sealcluster.api.base import without_nulls
-
-LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
+from sealcluster.api.cluster import LAST_APPLIED
 
 
 def with_applied_selectors(body: Mapping[str, Any]) -> Mapping[str, Any]:

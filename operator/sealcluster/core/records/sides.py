@@ -17,6 +17,7 @@ from sealcluster.api import (
     SealClusterSpec,
     parse,
 )
+from sealcluster.api.cluster import LAST_APPLIED
 from sealcluster.api.references import references_in
 from sealcluster.api.subnets import with_subnets
 from sealcluster.core.ports import PKI
@@ -30,7 +31,7 @@ OF_THE_OPERATOR = (
     RESTORE_ANNOTATION,
     RETRY_ANNOTATION,
     TAKEN_BACK_ANNOTATION,
-    "kubectl.kubernetes.io/last-applied-configuration",
+    LAST_APPLIED,
 )
 """Annotations that stay in the cluster. A restore or a power cut that the operator has not begun must not begin with the next command."""
 
