@@ -428,3 +428,18 @@ def test_a_rotation_of_all_keys_outlasts_interruptions_and_ends_with_the_users_l
     done = cluster("rotate-authorities --retire --yes --timeout 1h")
     assert (done.code, "replace the SSH keys" in done.err) == (0, True), done.err
     assert seen[0] + key_ids(files.text("/etc/kubernetes/pki/sa.pub")) == seen[-1], "one new key has replaced the old one"
+
+
+def test_commands_go_on_with_the_spec_in_force_while_the_operator_refuses_a_selector_without_a_value(managed):
+    cluster = managed("outside")
+    cluster.patch([{"op": "add", "path": "/spec/hostScripts", "value": [{"name": "disk", "script": "true", "hostSelector": None}]}])
+    cluster.pass_time(60)
+    shown = cluster("status")
+    assert (shown.code, "spec.hostScripts[0].hostSelector" in shown.out) == (0, True), shown.err
+    for line in ("list", "plan", "logs", "snapshots", "kubeconfig"):
+        assert cluster(line).code == 0, line
+    for line in ("exec -- true", "rotate-encryption-key"):
+        done = cluster(line)
+        assert (done.code, done.err.count("warning: spec.hostScripts[0].hostSelector")) == (0, 1), done.err
+    cluster.pass_time(600)
+    assert [request["state"] for request in json.loads(cluster("status -o json").out)["status"]["requests"]] == ["Done"]

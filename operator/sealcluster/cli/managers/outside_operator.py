@@ -10,7 +10,15 @@ from functools import cached_property
 
 import typer
 
-from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, SNAPSHOT_ANNOTATION, Reason, SealCluster, SealClusterStatus, parse
+from sealcluster.api import (
+    ACKNOWLEDGE_DATA_ANNOTATION,
+    SNAPSHOT_ANNOTATION,
+    InvalidSealCluster,
+    Reason,
+    SealCluster,
+    SealClusterStatus,
+    parse,
+)
 from sealcluster.cli.context import Context, show
 from sealcluster.cli.environment import selected_namespace
 from sealcluster.cli.errors import print_message
@@ -34,6 +42,7 @@ from sealcluster.kube.errors import Conflict, Refused
 from sealcluster.kube.management import KubeManagement
 from sealcluster.kube.presence import PresenceReader
 from sealcluster.kube.resources import SEALCLUSTERS
+from sealcluster.rules.records.running_spec import accepted_spec
 from sealcluster.status.display import Audience, without_operator
 from sealcluster.status.outcome import unfinished_request
 from sealcluster.status.preflight_report import StoredReport, loads
@@ -106,7 +115,19 @@ class OutsideOperator(Manager):
         return replace(view_of(self.body, Presence()), presence=presence)
 
     def cluster(self) -> SealCluster:
-        return parse({**self.body, "status": {}})
+        return self._cluster
+
+    @cached_property
+    def _cluster(self) -> SealCluster:
+        """The SealCluster. If its spec is unreadable, it has the accepted one, with which the operator goes on: a restore must still work."""
+        try:
+            return parse({**self.body, "status": {}})
+        except InvalidSealCluster as error:
+            accepted = accepted_spec(self.with_records(lambda records: records.load_state())[0])
+            if accepted is None:
+                raise
+            print_message(f"warning: {error.errors[0]}; the previous spec stays in force")
+            return parse({**self.body, "spec": accepted.dump(), "status": {}})
 
     def with_records(self, work: Callable[[KubeManagement], Awaitable[T]]) -> T:
         return self._with_link(lambda link: work(KubeManagement(link.client, self._namespace, self.name)))
@@ -226,6 +247,7 @@ class OutsideOperator(Manager):
 
     def upgrade(self, request: Request, wait: WaitOptions) -> None:
         """Patches only the changed fields, so that whoever has applied the others keeps them."""
+        parse({**self.body, "status": {}})  # the operator would not follow a spec that it cannot read
         self._check_lost_hosts(wait)
         if self._reported.presence.is_gone:
             raise nobody(f"upgrading {self.name}", self._reported.presence)
