@@ -18,6 +18,7 @@ from sealcluster.api.network import SEALOS_SUBNETS
 from sealcluster.api.validation.immutable_fields import CONVERTED
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
+from sealcluster.core.disruption.drain_purpose import Purpose
 from sealcluster.core.errors import TerminalError, TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.hosts.inspection import HostInspection
@@ -40,12 +41,11 @@ from sealcluster.phases.steps.conversion import prepare
 from sealcluster.render.foreign_cluster import with_edits
 from sealcluster.render.yaml_writer import dump
 from sealcluster.rules import waits
-from sealcluster.rules.adoption.conversion import PREPARE_JOB, needs_preparation, obstacles, reason_not_to_prepare, replacement_problems
+from sealcluster.rules.adoption.conversion import needs_preparation, obstacles, reason_not_to_prepare, replacement_problems
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster, refusal
-from sealcluster.rules.disruption.drains import max_unavailable
 from sealcluster.rules.etcd.snapshots import SCHEDULED_JOB
 from sealcluster.rules.hosts.ownership import ours
-from sealcluster.rules.names import running_job
+from sealcluster.rules.names import CONVERSION_JOB
 from sealcluster.rules.records.inventory import current_entry, new_entry
 from sealcluster.rules.requests import requested
 from sealcluster.rules.rollout.approval import closed_window, missing_approval
@@ -113,28 +113,17 @@ class Adopt(Phase):
     def _plan_conversion(self, view: ClusterView) -> PhasePlan:
         """Plan the preparation of each foreign host, and the record of its conversion once the rollout has updated it.
 
-        A preparation may restart the kubelet, whose pods are then unready for a moment. So the hosts take turns.
+        A preparation may restart the kubelet, whose pods are then unready for a moment. So it takes a slot of the budget.
         """
         hosts = [host for host in view.desired_hosts if host.foreign and view.desired_images(host)]
-        queue = [host.name for host in hosts if self._is_being_prepared(view, host)]
         actions = []
         for host in hosts:
             if needs_preparation(view, host):
-                waiting_for = reason_not_to_prepare(view, host)
-                needs_a_turn = host.name not in queue and not view.failing(host)
-                if needs_a_turn and not waiting_for:
-                    if len(queue) >= max_unavailable(view):
-                        waiting_for = waits.for_step(f"{queue[0]} to be prepared", self.name, queue[0])
-                    queue.append(host.name)
-                why = "it is foreign"
-                actions.append(Action(self.name, PREPARE, host.name, why=why, waiting_for=waiting_for, job=PREPARE_JOB))
+                prepare = Action(self.name, PREPARE, host.name, why="it is foreign", job=CONVERSION_JOB, takes_slot=Purpose.RESTART)
+                actions.append(prepare.after(reason_not_to_prepare(view, host)))
             elif host.done(INIT_SCRIPT):
                 actions.append(Action(self.name, FINISH, host.name, why="it runs the built-in image"))
         return PhasePlan(tuple(actions), total=len(actions))
-
-    def _is_being_prepared(self, view: ClusterView, host: HostView) -> bool:
-        """Return True while the preparation of a host runs, also as a job that an earlier operator has started."""
-        return bool(running_job(host, PREPARE_JOB)) or self.key(host.name, PREPARE) in view.running_keys
 
     def _problems(self, view: ClusterView) -> Iterator[Problem]:
         """Yield the problems with the keys and certificate authorities of an adopted cluster, and with its conversion."""
@@ -282,7 +271,7 @@ def _reason_to_await_api_server(view: ClusterView) -> Wait | None:
 async def _begin_conversion(context: Context, view: ClusterView) -> None:
     """Record that the conversion has begun. The hosts stay as they were until then."""
     # A host is prepared already if the records are older than the conversion.
-    has_begun = any(host.done(PREPARE_JOB) for host in view.desired_hosts)
+    has_begun = any(host.done(CONVERSION_JOB) for host in view.desired_hosts)
     if not has_begun:
         await _store_edits(context, view)
 

@@ -37,7 +37,7 @@ from sealcluster.phases.steps.etcd_lock import compare_other_members, ensure_no_
 from sealcluster.phases.steps.join import check_cluster_takes_joins, undo_join
 from sealcluster.phases.steps.lost_host import await_freed
 from sealcluster.rules import waits
-from sealcluster.rules.disruption.drains import has_abandoned_drain, is_out_of_service, max_unavailable
+from sealcluster.rules.disruption.drains import has_abandoned_drain, is_out_of_service
 from sealcluster.rules.etcd.lock import unreachable_holder, waiting_for_holder
 from sealcluster.rules.etcd.rebuild import only_copy_problem
 from sealcluster.rules.hosts.ownership import ours, ownership
@@ -220,16 +220,12 @@ class RemoveHosts(Phase):
     def _plan_rejoins(self, view: ClusterView, hosts: list[HostView]) -> tuple[list[Action], list[Problem]]:
         """Plan that these hosts, whose Nodes were deleted, leave the cluster and join it again.
 
-        Control-plane hosts do so one at a time, and of the workers as many as may be unavailable.
+        Control-plane hosts do so one at a time, and workers within the budget.
         """
         actions: list[Action] = []
         problems: list[Problem] = []
         in_spec = (host for host in view.hosts.values() if host.spec is not None)
-        to_join = [host for host in in_spec if host.leaving or not view.joined(host)]
-        control_plane_ahead = [host.name for host in to_join if host.is_control_plane]
-        workers_ahead = [host.name for host in to_join if not host.is_control_plane and not view.failing(host)]
-        if view.updates.awaited_by_new_workers:  # that update waits for every host that lacks its Node
-            workers_ahead = [name for name in workers_ahead if view.hosts[name].leaving]
+        ahead = [host for host in in_spec if host.is_control_plane and (host.leaving or not view.joined(host))]
         for host in hosts:
             if problem := self._cannot_rejoin(view, host) or pending_update_problem(view, host, self.name):
                 problems.append(problem)
@@ -240,16 +236,14 @@ class RemoveHosts(Phase):
             may_still_register = not host.node_replaced and host.node_missing_for < NODE_MISSING_FOR
             if may_still_register and not is_asked_to_rejoin(view, host):
                 continue
-            ahead = control_plane_ahead if host.is_control_plane else workers_ahead
-            limit = 1 if host.is_control_plane else max(1, max_unavailable(view))
-            wait = self._wait_until_observable(view, host) or missing_for_rejoin(view, host)
-            if wait is not None:  # it keeps no other host waiting
-                actions.append(Action(self.name, REJOIN, host.name, why="its Node was deleted", waiting_for=wait, watch=(host.name,)))
-                continue
-            if len(ahead) >= limit:
-                wait = waits.join(view.hosts[ahead[0]])
-            ahead.append(host.name)
-            actions.append(Action(self.name, REJOIN, host.name, why="its Node was deleted", waiting_for=wait))
+            action = Action(self.name, REJOIN, host.name, why="its Node was deleted")
+            if wait := self._wait_until_observable(view, host) or missing_for_rejoin(view, host):  # it keeps no other host waiting
+                actions.append(replace(action, watch=(host.name,)).after(wait))
+            elif host.is_control_plane:
+                actions.append(action.after(waits.join(ahead[0]) if ahead else None))
+                ahead.append(host)
+            else:
+                actions.append(replace(action, takes_slot=Purpose.REJOIN))
         return actions, problems
 
     def _cannot_rejoin(self, view: ClusterView, host: HostView) -> Problem | None:

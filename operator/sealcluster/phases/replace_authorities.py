@@ -19,6 +19,7 @@ from typing import Any
 from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION, ROTATE_ALL_KEYS_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
+from sealcluster.core.disruption.drain_purpose import Purpose
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job, LoadServiceAccountKeys, TrustAuthorities
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
@@ -40,7 +41,6 @@ from sealcluster.phases.steps.requests import record_refusal
 from sealcluster.rules import waits
 from sealcluster.rules.commands import request_command
 from sealcluster.rules.disruption.disruption import reason_not_to_disrupt
-from sealcluster.rules.disruption.drains import max_unavailable
 from sealcluster.rules.joins.join import may_be_joining
 from sealcluster.rules.keys.certificates import (
     KUBELET_TRUST_JOB,
@@ -209,7 +209,7 @@ class ReplaceAuthorities(Phase):
         return Problem(Reason.AWAITING_APPROVAL, text, phase=self.name, remedy=remedy, cluster=True)
 
     def _renew_kubelets(self, view: ClusterView, hosts: list[HostView], unrenewed: str | None) -> Iterator[Action]:
-        """Yield the renewal of each of these kubelets. A few run at a time, and no Ready one while another Node is not Ready.
+        """Yield the renewal of each of these kubelets. Each takes a slot of the budget, and no Ready one runs while another Node is not Ready.
 
         If something is wrong, it must not reach every host. All of them wait for `unrenewed`, a control-plane host that
         may still use certificates of the former CA, which a renewed kubelet would refuse. They also wait for one that
@@ -217,10 +217,8 @@ class ReplaceAuthorities(Phase):
         """
         unready = _first_unready_node(view)
         leaves_or_joins = all_keys.reason_to_await_api_servers(view)
-        free_slots = max_unavailable(view) - sum(action.type is RENEW for action in view.running.values())
         why = "the old CA signed them"
         for host in hosts:
-            needs_a_slot = self.key(host.name, RENEW) not in view.running_keys
             waiting_for = None
             if host.set_aside:
                 waiting_for = waits.maintenance(host.name)
@@ -234,11 +232,7 @@ class ReplaceAuthorities(Phase):
                 waiting_for = leaves_or_joins
             elif unready is not None and view.has_ready_node(host):
                 waiting_for = waits.node(unready)
-            elif needs_a_slot and free_slots <= 0:
-                waiting_for = waits.for_time("another host")
-            elif needs_a_slot:
-                free_slots -= 1
-            yield Action(self.name, RENEW, host.name, why=why, waiting_for=waiting_for, watch=(host.name,))
+            yield Action(self.name, RENEW, host.name, why=why, waiting_for=waiting_for, watch=(host.name,), takes_slot=Purpose.RESTART)
 
     def _plan_changes(self, view: ClusterView, hosts: tuple[HostView, ...], kind: ActionType) -> PhasePlan:
         """Plan the change of these control-plane hosts to the new CAs or the new service-account key, one after another."""

@@ -244,7 +244,7 @@ class Rollout(Phase):
             yield self._return_action(view, host, "its update begins later")
         for host in queue.to_reconnect:
             why = "control-plane hosts are about to restart"
-            yield Action(self.name, RECONNECT, host.name, why=why, job=RECONNECT_JOB)
+            yield Action(self.name, RECONNECT, host.name, why=why, job=RECONNECT_JOB, takes_slot=Purpose.RESTART)
         # The running spec is older than what some hosts have got already, so an update to it would take that back.
         is_former_spec = view.state.ran.in_force
         for host, waiting_for in queue.choose():

@@ -107,6 +107,7 @@ class Admission:
 
         Hosts count whether they are drained for a maintenance, an update, a removal or a repair, or are broken, or are workers that a
         person has cordoned. A drain that has begun goes on, and a host that is down and has no pods that we could stop needs no slot.
+        The restart of a kubelet and the rejoin of a worker take a slot too, but wait for no broken host.
         """
         purpose = slot_of(self._view, action)
         return self._budget.reason_to_wait(self._view.hosts[action.disrupted_host], purpose) if purpose else None
@@ -155,7 +156,7 @@ class Admission:
             return plans
         stopping_all = (action for plan in plans.values() for action in plan.actions if action.type.stops is Stops.CLUSTER)
         self._restore_begins = not self._view.restoring and any(map(self._can_run, stopping_all))
-        return {name: self._due(plan) if plan.actions else plan for name, plan in plans.items()}
+        return {name: self._due(self._phases[name], plan) if plan.actions else plan for name, plan in plans.items()}
 
     def at_start(self, action: Action) -> Action:
         """Return an action that the scheduler is about to start, with a wait if it must not."""
@@ -184,11 +185,9 @@ class Admission:
     def _planned(self, phase: Planning, plan: PhasePlan) -> PhasePlan:
         """Return the plan after the first stage, without the work that is postponed."""
         plan = self._gate.without_postponed(plan, phase.permit, self._permit_of)
-        actions = tuple(self._ask(Stage.PLANNED, action) for action in plan.actions)
-        problems = self._gate.maintenance_problems(actions, self._permit_of, phase.title)
-        return replace(plan, actions=actions, problems=(*plan.problems, *problems))
+        return replace(plan, actions=tuple(self._ask(Stage.PLANNED, action) for action in plan.actions))
 
-    def _due(self, plan: PhasePlan) -> PhasePlan:
+    def _due(self, phase: Planning, plan: PhasePlan) -> PhasePlan:
         """Return the plan after the second stage. Each action that passes takes its turn and its slot from those that follow."""
         view, actions = self._view, []
         for planned in plan.actions:
@@ -201,8 +200,9 @@ class Admission:
             if self._can_run(action) and (purpose := slot_of(view, action)):
                 self._budget.take(view.hosts[action.disrupted_host], purpose)
             actions.append(action)
-        held = (action for action in actions if cause_of(action.waiting_for) is WaitCause.REPLACED_FILES)
-        return replace(plan, actions=tuple(actions), problems=(*plan.problems, *(foreign_files.problem_of(view, each) for each in held)))
+        problems = self._gate.maintenance_problems(actions, self._permit_of, phase.title)
+        problems += (foreign_files.problem_of(view, each) for each in actions if cause_of(each.waiting_for) is WaitCause.REPLACED_FILES)
+        return replace(plan, actions=tuple(actions), problems=(*plan.problems, *problems))
 
     def _can_run(self, action: Action) -> bool:
         """Return whether the action waits for nothing, not even for its retry."""

@@ -34,6 +34,8 @@ SERVICE_ACCOUNT_JOB = "service-account-keys"
 """Journal step: the restart with which a host loads a stage of the service-account key."""
 API_SERVER_JOB = "restart-api-server"
 """Journal step: the restart of an API server before the certificate in its memory expires."""
+CONVERSION_JOB = "prepare-conversion"
+"""Journal step: the preparation of an adopted host, which may restart its kubelet."""
 SAFEGUARDS_JOB = "safeguards"
 NEW_MEMBER_JOB = "etcd-replace-start"
 JOIN_JOBS = frozenset({JOIN_JOB, RESET_JOB})

@@ -17,6 +17,10 @@ class Purpose(Enum):
     UPDATE = auto()
     REMOVAL = auto()
     REPAIR = auto()
+    RESTART = auto()
+    """Of the kubelet. Nothing is drained, but the host's pods are unready for a moment."""
+    REJOIN = auto()
+    """Of a worker whose Node was deleted."""
 
 
 def drained_for(entry: InventoryEntry | None) -> Purpose | None:

@@ -76,10 +76,12 @@ def drain_of(view: ObservedCluster, host: HostView) -> Drain:
 
 def is_drain_blocked(view: ObservedCluster, host: HostView) -> bool:
     """Return True if a drain under somebody else's cordon has left pods. Nothing else shows that it has begun."""
-    if cordon_of(view.node(host)) is not Cordon.FOREIGN:
-        return False
-    problems = (failure.problem for failure in view.failures.values())
-    return any(problem.reason is Reason.DRAIN_BLOCKED and problem.host == host.name for problem in problems)
+    return cordon_of(view.node(host)) is Cordon.FOREIGN and host.name in hosts_with_blocked_drain(view)
+
+
+def hosts_with_blocked_drain(view: ObservedCluster) -> set[str]:
+    """Return the hosts on which the last round of a drain has left pods."""
+    return {failure.problem.host for failure in view.failures.values() if failure.problem.reason is Reason.DRAIN_BLOCKED}
 
 
 def is_stopped_by_replicas(view: ObservedCluster, host: HostView) -> bool:

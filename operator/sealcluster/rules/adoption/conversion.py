@@ -30,6 +30,7 @@ from sealcluster.rules.hosts.environment import host_env, registry_user
 from sealcluster.rules.joins.init_control_plane import static_files
 from sealcluster.rules.kubeadm.kubeadm_inputs import cluster_inputs
 from sealcluster.rules.kubeadm.kubelet_settings import own_settings
+from sealcluster.rules.names import CONVERSION_JOB
 from sealcluster.rules.network.hosts_file import hosts_entries, hosts_file_written
 from sealcluster.rules.network.load_balancer import EXTERNAL, balancer, balancer_answers, balancer_image, balancer_written
 from sealcluster.rules.preflight.checks import check_cgroups
@@ -38,7 +39,6 @@ from sealcluster.rules.preflight.report_line import Check
 from sealcluster.rules.registry.distribute_registry import REGISTRY_JOB, tree_ready
 from sealcluster.rules.removal.removal_guards import replacement_guard
 
-PREPARE_JOB = "prepare-conversion"
 _ADD_ONS = ("kube-proxy", "coredns/coredns", "pause")
 """Container images that a host may have to run in a newer version than its own."""
 
@@ -150,7 +150,7 @@ def prepare_job(view: ClusterView, host: HostView, kubelet_flags: tuple[str, ...
     spec = view.spec
     images = _images_to_pull(view, host)
     identity = _preparation_digest(view, host)
-    is_prepared = host.done(PREPARE_JOB, identity)  # then only its flags are left to carry over
+    is_prepared = host.done(CONVERSION_JOB, identity)  # then only its flags are left to carry over
     credentials = f"{registry_user(view)}:{view.registry_password}"
     op = PrepareConversion(
         f"https://{spec.endpoint.domain}:{spec.endpoint.port}",
@@ -162,7 +162,7 @@ def prepare_job(view: ClusterView, host: HostView, kubelet_flags: tuple[str, ...
         kubelet_flags,
         keep_manifests=host.is_control_plane and not rewritten_by_kubeadm(host) and not is_prepared,
     )
-    return Job(PREPARE_JOB, identity, op, timeout=1200)
+    return Job(CONVERSION_JOB, identity, op, timeout=1200)
 
 
 def _images_to_pull(view: ClusterView, host: HostView) -> tuple[str, ...]:
@@ -185,7 +185,7 @@ def needs_preparation(view: ClusterView, host: HostView) -> bool:
     """Return True for a foreign host that is not prepared for the spec's images."""
     if not host.foreign or host.name not in view.updates.outdated:
         return False
-    return not host.done(PREPARE_JOB, _preparation_digest(view, host))
+    return not host.done(CONVERSION_JOB, _preparation_digest(view, host))
 
 
 def reason_not_to_prepare(view: ClusterView, host: HostView) -> Wait | None:
@@ -203,7 +203,7 @@ def reason_not_to_prepare(view: ClusterView, host: HostView) -> Wait | None:
 
 def prepared(host: HostView) -> bool:
     """Return True unless the host is foreign and cannot pull from the cluster's registry yet."""
-    return not host.foreign or host.done(PREPARE_JOB)
+    return not host.foreign or host.done(CONVERSION_JOB)
 
 
 def ready_for_conversion(view: ClusterView, host: HostView) -> bool:

@@ -1,4 +1,4 @@
-"""The one budget of `spec.rollout.maxUnavailable`, for maintenance, updates, removals and repairs.
+"""The one budget of `spec.rollout.maxUnavailable`, for maintenance, updates, removals, repairs, rejoins and restarts of kubelets.
 
 `rules.admission` asks it for every action. The queue of updates also asks beforehand, to choose whose turn it is.
 """
@@ -6,7 +6,7 @@
 from enum import Enum, auto
 
 from sealcluster.core.disruption.drain_purpose import Purpose
-from sealcluster.core.disruption.drains import Cordon, drain_of, is_drain_blocked, is_stopped_by_replicas
+from sealcluster.core.disruption.drains import Cordon, drain_of, hosts_with_blocked_drain, is_drain_blocked, is_stopped_by_replicas
 from sealcluster.core.host_view import HostView
 from sealcluster.core.hosts.service import Service, service_of
 from sealcluster.core.journal_steps import UNDO_JOIN_JOB
@@ -19,7 +19,7 @@ from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
 from sealcluster.rules.disruption.trial import fails_trial
 from sealcluster.rules.hosts.operating_system import is_going_down
-from sealcluster.rules.names import running_job
+from sealcluster.rules.names import CONVERSION_JOB, running_job
 from sealcluster.rules.removal.local_volumes import keeps_its_pods
 from sealcluster.rules.removal.replacements import arrivals, makes_room
 
@@ -30,6 +30,7 @@ class Absence(Enum):
     TAKEN_OUT = auto()
     """It is drained or stopped for a maintenance, a removal or a repair, or is about to reboot."""
     UPDATING = auto()
+    RESTARTING = auto()
     RESERVED = auto()
     """Its work has begun, but it has pods: it was uncordoned, or is not cordoned yet."""
     AWAITING_JOIN = auto()
@@ -68,18 +69,30 @@ class Budget:
     def reason_to_wait(self, host: HostView, purpose: Purpose) -> Wait | None:
         """Return what this work on the host waits for, or None if the host may be taken out now."""
         view = self._view
-        # A drain that has begun always goes on, or two hosts could wait for each other.
-        if is_out_of_service(view, host):
-            return None
-        # Containers outlive their kubelet. But nothing that we do can stop those of a host that does not answer.
-        if service_of(view, host) is Service.STOPPED and (host.facts is None or is_off_or_empty(view, host)):
-            return None
-        ignored = self._ignored_by(host, purpose)
-        counted = [hosts for kind, hosts in self._absent.items() if kind not in ignored]
+        counted = self._counted_by(host, purpose)
         if sum(len(hosts) - (host.name in hosts) for hosts in counted) < max_unavailable(view):
             return None
         wait = next(wait for hosts in counted for name, wait in hosts.items() if name != host.name)
         return wait.because(f"spec.rollout.maxUnavailable is {view.spec.rollout.max_unavailable}").behind(wait.host)
+
+    def _counted_by(self, host: HostView, purpose: Purpose) -> list[dict[str, Wait]]:
+        """Return the unavailable hosts that this work waits for."""
+        view = self._view
+        if purpose is Purpose.REJOIN:  # it is the cure, so it only takes turns with the joins that can go on
+            ahead = {name: wait for name, wait in self._absent[Absence.AWAITING_JOIN].items() if not view.failing(view.hosts[name])}
+            return [{name: wait for name, wait in ahead.items() if view.hosts[name].leaving or not _joins_await_update(view)}]
+        if purpose is Purpose.RESTART:  # a host whose drain is blocked still serves, and must not hold up a rotation of leaked keys
+            awaited = (each for kind in _awaited_by_restart(view, host) for each in self._absent[kind].items())
+            blocked = hosts_with_blocked_drain(view) - self._absent[Absence.RESTARTING].keys()
+            return [{name: wait for name, wait in awaited if name not in blocked}]
+        # A drain that has begun always goes on, or two hosts could wait for each other.
+        if is_out_of_service(view, host):
+            return []
+        # Containers outlive their kubelet. But nothing that we do can stop those of a host that does not answer.
+        if service_of(view, host) is Service.STOPPED and (host.facts is None or is_off_or_empty(view, host)):
+            return []
+        ignored = self._ignored_by(host, purpose)
+        return [hosts for kind, hosts in self._absent.items() if kind not in ignored]
 
     def _ignored_by(self, host: HostView, purpose: Purpose) -> set[Absence]:
         """Return the kinds of hosts that this one does not wait for, because they may wait for it."""
@@ -98,6 +111,18 @@ class Budget:
         if purpose is Purpose.UPDATE and _joins_await_update(self._view):
             ignored.add(Absence.AWAITING_JOIN)
         return ignored
+
+
+def _awaited_by_restart(view: ClusterView, host: HostView) -> tuple[Absence, ...]:
+    """Return the kinds of hosts for which the restart of a kubelet waits. Broken hosts and joins may need what it brings.
+
+    Restarts take turns even where they cost no pod, so that a mistake does not reach every host.
+    """
+    if not view.has_ready_node(host) or is_out_of_service(view, host):
+        return (Absence.RESTARTING,)
+    if host.foreign:  # updates wait until all hosts are prepared for their conversion
+        return Absence.TAKEN_OUT, Absence.RESTARTING
+    return Absence.TAKEN_OUT, Absence.UPDATING, Absence.RESTARTING
 
 
 def max_unavailable(view: ClusterView) -> int:
@@ -170,6 +195,8 @@ def absence_of(view: ClusterView, host: HostView) -> Absence | None:
         return Absence.TAKEN_OUT
     if is_out_of_service(view, host) and not fails_trial(view, host):
         return _absence_for(_purpose_of(view, host))
+    if running_job(host, CONVERSION_JOB):  # an earlier operator may have started it
+        return Absence.RESTARTING
     service = service_of(view, host)
     if service.fails or service.is_unproved:
         return Absence.TAKEN_OUT if host.set_aside and not view.has_ready_node(host) else Absence.DOWN
@@ -229,7 +256,8 @@ def _purpose_of(view: ClusterView, host: HostView) -> Purpose:
 
 
 def _absence_for(purpose: Purpose) -> Absence:
-    return Absence.UPDATING if purpose is Purpose.UPDATE else Absence.TAKEN_OUT
+    kinds = {Purpose.UPDATE: Absence.UPDATING, Purpose.RESTART: Absence.RESTARTING, Purpose.REJOIN: Absence.AWAITING_JOIN}
+    return kinds.get(purpose, Absence.TAKEN_OUT)
 
 
 def _wait_for(view: ClusterView, host: HostView, kind: Absence, purpose: Purpose | None) -> Wait:
@@ -243,6 +271,8 @@ def _wait_for(view: ClusterView, host: HostView, kind: Absence, purpose: Purpose
         return waits.removal(host.name)
     if purpose is Purpose.REPAIR:
         return waits.for_health(f"the repair of {host.name} to end", host.name)
+    if kind is Absence.RESTARTING:
+        return waits.for_time(f"the restart of the kubelet on {host.name}", host.name)
     if kind in (Absence.DOWN, Absence.CORDONED):
         return waits.answer(host.name) if host.facts is None and kind is Absence.DOWN else waits.service(view, host)
     return waits.join(host) if kind is Absence.AWAITING_JOIN else waits.update(host.name)

@@ -20,7 +20,7 @@ from sealcluster.core.reuse import reusable
 from sealcluster.core.safety.activities import Activity
 from sealcluster.core.safety.permits import WITHOUT_ETCD, Input, Permit
 from sealcluster.core.view import ClusterView
-from sealcluster.core.waits import Wait
+from sealcluster.core.waits import Kind, Wait
 from sealcluster.rules import waits
 from sealcluster.rules.etcd.after_restore import is_kubeadm_config_outdated
 from sealcluster.rules.missing_inputs import image_that_may_concern_hosts
@@ -122,8 +122,7 @@ class Gate:
         """
         if not self._set_aside or not all(_needs_every_host(permit_of(action), action) for action in actions):
             return []
-        # Each action needs one host: its own if that is in maintenance, and otherwise the one that it waits for, if any.
-        needed = {each.awaited.host if each.awaited and each.host not in self._set_aside else each.host: each for each in actions}
+        needed = {self._needed_host(action): action for action in actions}
         if not self._set_aside.issuperset(needed):
             return []
         problems = []
@@ -132,6 +131,11 @@ class Gate:
                 text = f"{title} cannot finish while {name} is in maintenance"
                 problems.append(Problem(Reason.HOST_IN_MAINTENANCE, text, phase=action.phase, remedy=remedy, cluster=True))
         return problems
+
+    def _needed_host(self, action: Action) -> str:
+        """Return the action's own host if that is in maintenance, and otherwise the one on which it waits for a person, if any."""
+        wait = action.awaited
+        return wait.host if wait and wait.kind is Kind.PERSON and action.host not in self._set_aside else action.host
 
 
 def _needs_every_host(permit: Permit, action: Action) -> bool:

@@ -13,6 +13,7 @@ from sealcluster.core.state.removal import RemovedMachine
 from sealcluster.phases import maintenance, remove_hosts, rollout
 from sealcluster.rules import waits
 from sealcluster.rules.disruption.drains import Absence, Budget, absence_of, max_unavailable, repeats_drain, slot_of
+from sealcluster.rules.names import CONVERSION_JOB
 from tables import table
 from unit.core.drain_situations import (
     begun,
@@ -62,7 +63,7 @@ from unit.core.situations import (
 )
 from unit.rules.admitting import admit
 
-TAKEN_OUT, UPDATING, RESERVED, AWAITING_JOIN, DOWN, CORDONED = Absence
+TAKEN_OUT, UPDATING, RESTARTING, RESERVED, AWAITING_JOIN, DOWN, CORDONED = Absence
 ASIDE = [in_maintenance("w2"), drained("w2", MAINTENANCE)]
 WAS_CLEANED = state(removed_machines={"id-w2": RemovedMachine(NOW)})
 RETURNS = [unclaimed("w2"), WAS_CLEANED]
@@ -73,6 +74,7 @@ TWO = spec(rollout={"maxUnavailable": 2})
 PROMOTED = host_spec("w2", roles=["control-plane"])
 REFUSED = Problem(Reason.AUTHENTICATION_FAILED, "denied")
 DRAIN = Action("maintenance", maintenance.DRAIN, "w2", takes_slot=Purpose.MAINTENANCE)
+RESTART = replace(DRAIN, takes_slot=Purpose.RESTART)
 TASK = Action("rollout", rollout.TASK, "w2", job=TASK_JOB)
 
 
@@ -130,7 +132,7 @@ TASK = Action("rollout", rollout.TASK, "w2", job=TASK_JOB)
 def test_whether_w2_takes_the_slot_whatever_w1_needs_it_for(changes, absence, wait):
     view = cluster(changes)
     assert absence_of(view, view.hosts["w2"]) is absence
-    for purpose in Purpose:
+    for purpose in (Purpose.MAINTENANCE, Purpose.UPDATE, Purpose.REMOVAL, Purpose.REPAIR):
         assert Budget(view).reason_to_wait(view.hosts["w1"], purpose) == (wait and Says(wait, "maxUnavailable is 1"))
 
 
@@ -174,6 +176,23 @@ def test_whether_w2_takes_the_slot_whatever_w1_needs_it_for(changes, absence, wa
         "the join needs its settings": ("m1", "UPDATE", [RETURNS, unconfigured("m1")], True),
         "the join needs a rollback": ("w1", "UPDATE", [INSTALLED, RETURNS, runs_version("m1", NEWER)], True),
         "the join awaits a kubelet": ("w1", "UPDATE", [RETURNS, ran("w1", SETTINGS_JOB, outcome="failed", rc=KUBELET_REFUSED)], True),
+        "a restart beside a maintenance": ("w1", "RESTART", ASIDE, False),
+        "a restart beside an update": ("w1", "RESTART", drained("w2"), False),
+        "its drain is blocked": ("w1", "RESTART", [cordoned("w2"), blocked("w2")], True),
+        "but that update waits for a conversion": ("w1", "RESTART", [drained("w2"), entry("w1", foreign=True)], True),
+        "a restart may cure a broken host": ("w1", "RESTART", fails_test("w2"), True),
+        "a join may wait for it": ("w1", "RESTART", RETURNS, True),
+        "the restart of a drained host": ("w1", "RESTART", [ASIDE, drained("w1")], True),
+        "that of one that is not Ready": ("w1", "RESTART", [ASIDE, node("w1", ready=False)], True),
+        "even those take turns": ("w1", "RESTART", [under_way(RESTART), node("w1", ready=False)], False),
+        "a drain beside a restart": ("w1", "UPDATE", under_way(RESTART), False),
+        "beside one of an earlier operator": ("w1", "RESTART", job("w2", CONVERSION_JOB), False),
+        "a rejoin beside a maintenance": ("w1", "REJOIN", [ASIDE, no_node("w1")], True),
+        "both lack their Nodes": ("w1", "REJOIN", no_node("w1 w2"), True),
+        "the other one has begun": ("w1", "REJOIN", [no_node("w1 w2"), entry("w2", leaving=True, rejoining=True)], False),
+        "it is about to join": ("w1", "REJOIN", [no_node("w1"), RETURNS], False),
+        "it cannot": ("w1", "REJOIN", [no_node("w1"), RETURNS, host("w2", error=REFUSED)], True),
+        "its join waits for an update": ("w1", "REJOIN", [no_node("w1"), RETURNS, unconfigured("m1")], True),
         "no join needs a removal": ("w1", "REMOVAL", [RETURNS, unconfigured("m1")], False),
     },
 )
