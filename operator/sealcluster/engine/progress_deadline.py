@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.reasons.catalog import CATALOGUE, Nature
-from sealcluster.core.disruption.drains import Cordon, drain_of
+from sealcluster.core.disruption.drains import drain_of
 from sealcluster.core.hosts.service import Service, service_of
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.view import ClusterView
@@ -205,6 +205,6 @@ def _remedy_for_cordon(view: ClusterView, action: Action) -> str:
     host = view.hosts.get(action.awaited.host) if action.awaited and _waits_for(action, Kind.PERSON) else None
     if host is None or host.set_aside or service_of(view, host) is not Service.CORDONED:
         return ""
-    if drain_of(view, host).cordon is Cordon.OURS:  # SealCluster also uncordons it
+    if drain_of(view, host).has_our_cordon:  # SealCluster also uncordons it
         return ""
     return f"when {host.name} may take pods again, run with the kubeconfig of {view.name}: kubectl uncordon {host.name}"

@@ -263,4 +263,4 @@ def _is_removing_member(view: ClusterView, host: HostView) -> bool:
     if not host.leaving or not host.was_control_plane or host.facts is None:
         return False
     removal_began = host.entry is not None and host.entry.has_begun_to_leave
-    return removal_began and Purpose.REMOVAL in drain_of(view, host).purposes and member_of(view, host) not in (None, UNKNOWN)
+    return removal_began and drain_of(view, host).is_for(Purpose.REMOVAL) and member_of(view, host) not in (None, UNKNOWN)

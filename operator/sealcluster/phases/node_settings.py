@@ -1,7 +1,7 @@
 """Reconcile the labels and taints of Nodes with the spec."""
 
 from sealcluster.core.cluster_facts import NodeFacts
-from sealcluster.core.disruption.drains import Cordon, drain_of
+from sealcluster.core.disruption.drains import drain_of
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
 from sealcluster.core.safety.activities import Activity
@@ -33,7 +33,7 @@ class NodeSettings(Phase):
         nodes = [(host, node) for host in view.desired_hosts if (node := view.node(host)) is not None]
         outdated = [host for host, node in nodes if _differs(view, host, node)]
         actions = tuple(Action(self.name, UPDATE, host.name, why="they differ from the spec") for host in outdated)
-        marked = (host for host, _ in nodes if _has_needless_mark(view, host))
+        marked = (host for host, _ in nodes if drain_of(view, host).has_needless_mark)
         actions += tuple(Action(self.name, UNMARK, host.name, why="a person has uncordoned it", housekeeping=True) for host in marked)
         return PhasePlan(actions, done=len(nodes) - len(outdated), total=len(view.desired_hosts))
 
@@ -49,12 +49,6 @@ class NodeSettings(Phase):
         labels: dict[str, str | None] = dict.fromkeys(obsolete)  # None deletes a label
         labels.update(host.spec.labels)
         await context.executor.workload.patch_node(host.name, labels, wanted_taints(view, host, node))
-
-
-def _has_needless_mark(view: ClusterView, host: HostView) -> bool:
-    """Return True if our annotation has outlived its cordon. While the host counts as drained, it shows that pods may have come."""
-    drain = drain_of(view, host)
-    return drain.cordon is Cordon.STALE_MARK and not drain.purposes
 
 
 def _differs(view: ClusterView, host: HostView, node: NodeFacts) -> bool:

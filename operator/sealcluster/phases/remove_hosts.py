@@ -383,7 +383,7 @@ class RemoveHosts(Phase):
             return RemovalStep(DRAIN, update)
         if node is not None and not node.unschedulable:
             return RemovalStep(CORDON)
-        if node is not None and Purpose.REMOVAL not in drain_of(view, host).purposes:
+        if node is not None and not drain_of(view, host).is_for(Purpose.REMOVAL):
             return RemovalStep(DRAIN)
         guard = clients_guard(view, host)
         if guard is not None:

@@ -145,7 +145,7 @@ def _sick(causes: Mapping[str, Symptom]) -> list[str]:
 
 
 def _needs_attention(view: ClusterView, host: HostView) -> bool:
-    return bool(host.symptoms or host.treatment.halt) or Purpose.REPAIR in drain_of(view, host).purposes or view.state.is_treated(host.name)
+    return bool(host.symptoms or host.treatment.halt) or drain_of(view, host).is_for(Purpose.REPAIR) or view.state.is_treated(host.name)
 
 
 def _halt(view: ClusterView, host: HostView, step: Action | Problem | None, sick: list[str]) -> Action | None:
@@ -162,7 +162,7 @@ def _halt(view: ClusterView, host: HostView, step: Action | Problem | None, sick
 
 def _uncordon(view: ClusterView, host: HostView, step: Action | Problem | None) -> Action | None:
     """Return the action that ends the repair's cordon, unless the step for which the host was drained is under way."""
-    if Purpose.REPAIR not in drain_of(view, host).purposes or host.treatment.boot_id or treatment.runs_interruption(view, host):
+    if not drain_of(view, host).is_for(Purpose.REPAIR) or host.treatment.boot_id or treatment.runs_interruption(view, host):
         return None
     goes_on = isinstance(step, Action) and not view.backing_off(step.key)
     if goes_on and treatment.has_recent_drain(view, host):

@@ -143,12 +143,13 @@ MARKS = {
         *("core/disruption/drains.py", "core/disruption/drain_purpose.py", "phases/steps/drains.py", "core/state/__init__.py"),
         *("engine/knowledge.py", "engine/observers/hosts.py", "kube/nodes.py"),
     },
+    r"\.purposes\b|\bCordon\.": {"core/disruption/drains.py", "rules/disruption/drains.py", "phases/steps/drains.py"},
     r"\.set_unschedulable\(": {"phases/steps/drains.py"},
     r"entry\.leaving\b|\.(removal_requested|rejoining)\b|\b(leaving|removal_requested|rejoining)=": {"core/state/hosts.py"},
 }
 
 
-@pytest.mark.parametrize("mark", MARKS, ids=["drains", "cordons", "departures"])
+@pytest.mark.parametrize("mark", MARKS, ids=["drains", "the parts of a drain", "cordons", "departures"])
 def test_only_their_owners_use_the_marks_of(mark):
     """All other code asks `core.disruption.drains` or `InventoryEntry.departure`, and acts through `phases.steps.drains`."""
     users = {str(path.relative_to(PACKAGE)) for path in PACKAGE.rglob("*.py") if re.search(mark, path.read_text())}

@@ -45,12 +45,31 @@ class Drain:
     @property
     def is_reopened(self) -> bool:
         """True if the Node may have pods although it counts as drained. It was uncordoned, or it is the only one for its pods."""
-        return bool(self.purposes) and self.cordon in (Cordon.NONE, Cordon.STALE_MARK)
+        return bool(self.purposes) and self.is_open
 
     @property
     def has_planned_cordon(self) -> bool:
         """True if we have cordoned the Node for a maintenance, an update or a removal. A repair's cordon begins none of them."""
         return self.cordon is Cordon.OURS and Purpose.REPAIR not in self.purposes
+
+    @property
+    def has_our_cordon(self) -> bool:
+        """True if we have cordoned the Node, for whatever work."""
+        return self.cordon is Cordon.OURS
+
+    @property
+    def is_open(self) -> bool:
+        """True if there is a Node that may have taken pods: nobody has cordoned it, or a person has ended our cordon."""
+        return self.cordon in (Cordon.NONE, Cordon.STALE_MARK)
+
+    @property
+    def has_needless_mark(self) -> bool:
+        """True if our annotation has outlived its cordon. While the host counts as drained, it shows that pods may have come."""
+        return self.cordon is Cordon.STALE_MARK and not self.purposes
+
+    def is_for(self, *purposes: Purpose) -> bool:
+        """Return True if the host counts as drained for one of these purposes, even if it was uncordoned since."""
+        return not self.purposes.isdisjoint(purposes)
 
     def holds_for(self, purpose: Purpose) -> bool:
         """Return True if the Node was drained for this purpose, and can have taken no pods since."""
@@ -70,13 +89,13 @@ def drain_of(view: ObservedCluster, host: HostView) -> Drain:
         purposes.append(Purpose.REMOVAL)
     if host.treatment.cordoned:
         purposes.append(Purpose.REPAIR)
-    cordon = cordon_of(view.node(host))
+    cordon = _cordon_of(view.node(host))
     return Drain(frozenset(purposes), cordon) if purposes else _WITHOUT_PURPOSE[cordon]
 
 
 def is_drain_blocked(view: ObservedCluster, host: HostView) -> bool:
     """Return True if a drain under somebody else's cordon has left pods. Nothing else shows that it has begun."""
-    return cordon_of(view.node(host)) is Cordon.FOREIGN and host.name in hosts_with_blocked_drain(view)
+    return _cordon_of(view.node(host)) is Cordon.FOREIGN and host.name in hosts_with_blocked_drain(view)
 
 
 def hosts_with_blocked_drain(view: ObservedCluster) -> set[str]:
@@ -89,7 +108,12 @@ def is_stopped_by_replicas(view: ObservedCluster, host: HostView) -> bool:
     return any(each.step == AWAIT_REPLICAS and each.problem.host == host.name and each.problem.terminal for each in view.failures.values())
 
 
-def cordon_of(node: NodeFacts | None) -> Cordon:
+def is_cordoned_by_us(node: NodeFacts) -> bool:
+    """Return True if this Node has our cordon, for a caller that has read it later than the view."""
+    return node.cordoned
+
+
+def _cordon_of(node: NodeFacts | None) -> Cordon:
     """Return who keeps new pods off this Node."""
     if node is None:
         return Cordon.NO_NODE

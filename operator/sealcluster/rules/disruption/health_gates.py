@@ -8,7 +8,7 @@ its own drain may be what closes them.
 from collections.abc import Sequence
 
 from sealcluster.core.disruption.drain_purpose import Purpose, drained_for
-from sealcluster.core.disruption.drains import Cordon, drain_of, is_drain_blocked
+from sealcluster.core.disruption.drains import drain_of, is_drain_blocked
 from sealcluster.core.host_view import HostView
 from sealcluster.core.hosts.service import Service, service_of
 from sealcluster.core.plan import Action
@@ -76,7 +76,7 @@ def _has_passed_gates(view: ClusterView, host: HostView) -> bool:
         return False
     if drained_for(host.entry) is Purpose.UPDATE:
         return True
-    return drain_of(view, host).cordon is Cordon.OURS or is_drain_blocked(view, host)
+    return drain_of(view, host).has_our_cordon or is_drain_blocked(view, host)
 
 
 def _other_host_in_progress(view: ClusterView, besides: str, starting: Sequence[Action]) -> HostView | None:
@@ -101,7 +101,7 @@ def _is_in_progress(view: ClusterView, host: HostView) -> bool:
         is_parked = drained_for(host.entry) is not None and not host.entry.has_begun_to_leave
         if host.facts is None or (is_parked and replacement_guard(view, host) is not None):
             return False
-        is_drained = Purpose.REMOVAL in drain_of(view, host).purposes and view.node(host) is not None
+        is_drained = drain_of(view, host).is_for(Purpose.REMOVAL) and view.node(host) is not None
         return is_drained or _has_passed_gates(view, host)
     if host.set_aside:
         return drained_for(host.entry) is not Purpose.MAINTENANCE and _has_passed_gates(view, host)

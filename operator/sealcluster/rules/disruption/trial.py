@@ -4,9 +4,8 @@ The record of its drain ends first, so that the host is tested, diagnosed and re
 That time is its *trial*. A person's `kubectl uncordon` ends it too.
 """
 
-from sealcluster.api.conditions import Reason
-from sealcluster.core.disruption.drain_purpose import drained_for
-from sealcluster.core.disruption.drains import Cordon, drain_of
+from sealcluster.core.disruption.drain_purpose import Purpose, drained_for
+from sealcluster.core.disruption.drains import drain_of, hosts_with_blocked_drain
 from sealcluster.core.host_view import HostView
 from sealcluster.core.hosts.service import Service, service_of
 from sealcluster.core.journal_steps import SETTINGS_JOB
@@ -37,11 +36,10 @@ def reason_to_keep_cordon(view: ClusterView, host: HostView) -> Wait | None:
 def is_on_trial(view: ClusterView, host: HostView) -> bool:
     """Return True if our cordon is all that is left of the host's drain."""
     drain = drain_of(view, host)
-    if not drain.has_planned_cordon or drain.purposes or host.set_aside:
+    if not drain.has_planned_cordon or drain.is_for(*Purpose) or host.set_aside:
         return False
     running = view.running.get(host.name)
-    problems = (failure.problem for failure in view.failures.values())
-    is_blocked = any(problem.reason is Reason.DRAIN_BLOCKED and problem.host == host.name for problem in problems)
+    is_blocked = host.name in hosts_with_blocked_drain(view)
     return not is_blocked and not (running is not None and running.drains)
 
 
@@ -56,7 +54,7 @@ def fails_trial(view: ClusterView, host: HostView) -> bool:
 
 def awaits_verdict(view: ClusterView, host: HostView) -> bool:
     """Return True while the host has our cordon, and its tests will soon end or confirm that. A command stays for that long."""
-    if drain_of(view, host).cordon is not Cordon.OURS or host.facts is None or host.activities or drained_for(host.entry):
+    if not drain_of(view, host).has_our_cordon or host.facts is None or host.activities or drained_for(host.entry):
         return False
     service = service_of(view, host)
     if service is Service.NOT_READY:  # a kubelet that has got its former settings back needs a moment

@@ -161,7 +161,7 @@ def leaving_with_old_backends(view: ClusterView) -> list[HostView]:
     They may wait for new hosts or a PDB until every API server that they know has gone.
     """
     workers = (host for host in view.leaving if host.departs and not host.was_control_plane and not host.foreign)
-    serving = (host for host in workers if view.has_ready_node(host) and Purpose.REMOVAL not in drain_of(view, host).purposes)
+    serving = (host for host in workers if view.has_ready_node(host) and not drain_of(view, host).is_for(Purpose.REMOVAL))
     known = (host for host in serving if ours(view, host) and view.joined(host) and balancer_known(view, host))
     return [host for host in known if balancer(view, host) != EXTERNAL and not balancer_written(view, host)]
 

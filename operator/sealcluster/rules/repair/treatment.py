@@ -10,7 +10,7 @@ from dataclasses import replace
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.disruption.drain_purpose import Purpose
-from sealcluster.core.disruption.drains import Cordon, drain_of
+from sealcluster.core.disruption.drains import drain_of
 from sealcluster.core.host_view import BOOT_TIME, HostView
 from sealcluster.core.hosts.service import service_of
 from sealcluster.core.objects import short_list
@@ -283,7 +283,7 @@ def _may_have_pods(view: ClusterView, host: HostView, step: ActionType) -> bool:
         return True
     if view.backing_off(action_key(PHASE, host.name, step)):  # it takes pods until the next try
         return False
-    return drain_of(view, host).cordon in (Cordon.NONE, Cordon.STALE_MARK) and bool(other_nodes(view, host))
+    return drain_of(view, host).is_open and bool(other_nodes(view, host))
 
 
 def has_recent_drain(view: ClusterView, host: HostView) -> bool:
@@ -310,7 +310,7 @@ def _is_interrupted(view: ClusterView, host: HostView) -> bool:
     is_stopped = bool(host.treatment.boot_id) or runs_interruption(view, host)
     if not view.cluster.reachable:
         return is_stopped and host.was_control_plane
-    return is_stopped or Purpose.REPAIR in drain_of(view, host).purposes
+    return is_stopped or drain_of(view, host).is_for(Purpose.REPAIR)
 
 
 def _refusal(view: ClusterView, host: HostView, symptom: Symptom, step: ActionType) -> Problem | None:

@@ -11,7 +11,7 @@ from dataclasses import replace
 from sealcluster.api import ACCEPT_UNAVAILABLE_ANNOTATION, BuiltInGate, Gate, SealClusterSpec, duration
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
-from sealcluster.core.disruption.drains import drain_of
+from sealcluster.core.disruption.drains import drain_of, hosts_with_blocked_drain
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images.resolved import ImageInfo, version_numbers
 from sealcluster.core.objects import Object, short_list, uid_of
@@ -117,8 +117,7 @@ def has_former_update(view: ClusterView, host: HostView) -> bool:
 
 def gives_way_to_cure(view: ClusterView, host: HostView, waiting: Sequence[HostView]) -> bool:
     """Return True if the host's drain is blocked while other hosts await the latest edit. Its PDB may need the pods that fail there."""
-    problems = (failure.problem for failure in view.failures.values())
-    is_blocked = any(problem.reason is Reason.DRAIN_BLOCKED and problem.host == host.name for problem in problems)
+    is_blocked = host.name in hosts_with_blocked_drain(view)
     may_go_first = (other for other in waiting if other.name != host.name and other.was_control_plane == host.was_control_plane)
     return is_blocked and any(has_former_update(view, other) for other in may_go_first)
 

@@ -9,7 +9,8 @@ from collections.abc import Iterator, Mapping
 from sealcluster.api import ACCEPT_UNAVAILABLE_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.cluster_facts import NodeFacts
-from sealcluster.core.disruption.drains import AWAIT_PLACE, AWAIT_REPLICAS, Cordon, cordon_of, drain_of, is_stopped_by_replicas
+from sealcluster.core.disruption.drain_purpose import Purpose
+from sealcluster.core.disruption.drains import AWAIT_PLACE, AWAIT_REPLICAS, drain_of, is_cordoned_by_us, is_stopped_by_replicas
 from sealcluster.core.host_view import HostView
 from sealcluster.core.objects import short_list
 from sealcluster.core.plan import Failure
@@ -23,7 +24,7 @@ from sealcluster.rules.rollout.progress import waits_for_update
 def hosts_expected_back(view: ClusterView, nodes: Mapping[str, NodeFacts], besides: str) -> list[str]:
     """Return the other hosts that take no pods now, and will do so without a person. Replicas without a place may find one there."""
     staying = (host.name for host in view.desired_hosts if not host.set_aside and host.name != besides)
-    return [name for name in staying if (node := nodes.get(name)) is not None and (cordon_of(node) is Cordon.OURS or not node.ready)]
+    return [name for name in staying if (node := nodes.get(name)) is not None and (is_cordoned_by_us(node) or not node.ready)]
 
 
 def gives_way_for_room(view: ClusterView, host: HostView) -> bool:
@@ -71,7 +72,7 @@ def outage_warnings(view: ClusterView) -> Iterator[str]:
     """Yield a warning for each drained host whose last replicas were evicted for lack of another place."""
     for name, workloads in sorted(view.evicted_last_replicas.items()):
         drain = drain_of(view, view.hosts[name]) if name in view.hosts else None
-        if workloads and drain is not None and (drain.purposes or drain.has_planned_cordon):
+        if workloads and drain is not None and (drain.is_for(*Purpose) or drain.has_planned_cordon):
             yield f"no other host can run these workloads, so they have no pod while {name} is drained: {short_list(workloads)}"
 
 
