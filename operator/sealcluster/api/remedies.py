@@ -56,6 +56,12 @@ def worded(template: str, *parts: str) -> Remedy:
     return Remedy(template.format(*parts), for_command_line, any(map(is_retried, parts)))
 
 
+def joined(*parts: str, by: str = "; ") -> Remedy:
+    """Return the remedy that consists of those parts that are not empty."""
+    given = [part for part in parts if part]
+    return worded(by.join("{}" for _ in given), *given)
+
+
 def on_command_line(remedy: str) -> str:
     """Return the wording for the command line."""
     return remedy.for_command_line if isinstance(remedy, Remedy) else remedy

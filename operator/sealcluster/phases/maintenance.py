@@ -4,8 +4,6 @@ The state record names the hosts that were drained, because a person may switch 
 it finds them drained, brings what they have missed, and uncordons them.
 """
 
-from dataclasses import replace
-
 from sealcluster.api.status import HostState
 from sealcluster.core.disruption.drain_purpose import Purpose
 from sealcluster.core.disruption.drains import drain_of
@@ -48,7 +46,7 @@ class Maintenance(Phase):
             if update is not None and drain_of(view, host).has_planned_cordon:
                 actions.append(Action(self.name, UNCORDON, host.name, why="an update goes first", waiting_for=wait))
             drain = Action(self.name, DRAIN, host.name, why=why, drains=True, gated=True, takes_slot=Purpose.MAINTENANCE)
-            actions.append(replace(drain, waiting_for=wait or update))
+            actions.append(drain.after(wait or update))
         return PhasePlan(tuple(actions), done=len(hosts) - len(undrained), total=len(hosts))
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:

@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import joined
 from sealcluster.core.digest import digest
 from sealcluster.core.disruption.drain_purpose import Purpose
 from sealcluster.core.disruption.drains import drain_of
@@ -259,7 +260,7 @@ class RemoveHosts(Phase):
         if len(view.control_plane) == 1:
             remedy = f"{reboot}, or add a control-plane host: {host.name} then joins again"
         else:
-            remedy = f"{problem.remedy}: {host.name} then leaves the cluster and joins it again by itself"
+            remedy = joined(problem.remedy, f"{host.name} then leaves the cluster and joins it again by itself", by=": ")
         message = f"the Node of {host.name} was deleted, and the host cannot join again: {refusal}"
         return replace(problem, message=message, remedy=remedy)
 

@@ -54,6 +54,11 @@ def test_a_remedy_keeps_both_wordings_through_nesting_copies_and_the_mask():
     assert (is_retried(masked), "hunter2" in masked + on_command_line(masked)) == (True, False)
 
 
+def test_a_joined_remedy_keeps_both_wordings_and_skips_empty_parts():
+    remedy = remedies.joined("", remedies.RETRY, "wait {here}", by="; or ")
+    assert (remedy, on_command_line(remedy)) == (f"{remedies.RETRY}; or wait {{here}}", "run `sealcluster retry`; or wait {here}")
+
+
 def test_every_field_and_flag_of_the_terms_exists():
     for term in (term for term in vars(remedies).values() if isinstance(term, Remedy)):
         assert set(re.findall(r"--[-a-z]+", term.for_command_line)) <= options_of("run")

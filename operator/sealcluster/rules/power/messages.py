@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import joined
 from sealcluster.core.host_view import HostView
 from sealcluster.core.objects import short_list
 from sealcluster.core.plan import Problem
@@ -84,12 +85,12 @@ def explained_error(view: ClusterView, host: HostView) -> Problem:
         error = replace(error, message=describe(host.name, outage), remedy=remedy)
     elif host.silent and outage is None and host.spec is not None and host.spec.bmc is not None:
         # Records from a backup do not know of a later cut, and only a person can tell that from a wanted shutdown.
-        error = replace(error, remedy="; ".join(filter(None, (error.remedy, f"if it is off, {_how_to_switch_on(view, host)}"))))
+        error = replace(error, remedy=joined(error.remedy, f"if it is off, {_how_to_switch_on(view, host)}"))
     held = view.cluster.held_up.get(host.name, HeldUp())
     if held == HeldUp():
         return error
     needs_freeing = host.silent and bool(held.pods) and (outage is None or outage.step != OutageStep.FREE)
-    remedy = "; or ".join(filter(None, (_how_to_free(view, host), error.remedy))) if needs_freeing else error.remedy
+    remedy = joined(_how_to_free(view, host), error.remedy, by="; or ") if needs_freeing else error.remedy
     return replace(error, message=f"{error.message}; {_held_text(held)}", remedy=remedy)
 
 

@@ -7,6 +7,7 @@ instead.
 import re
 from collections.abc import Iterator
 
+from sealcluster.api.remedies import joined
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images.builtin import DEFAULT_NETWORK, POLICY_AGENT
@@ -107,7 +108,7 @@ def _naming_policy_agent(view: ClusterView, check: Check, lacking: frozenset[str
         way += f", or with `run` name {DEFAULT_NETWORK} among the images"
     return check._replace(
         message=f"{check.message}, so it cannot run {POLICY_AGENT}, and its pods would ignore NetworkPolicies",
-        remedy=f"{check.remedy}; for a cluster that enforces no NetworkPolicy, {way}",
+        remedy=joined(check.remedy, f"for a cluster that enforces no NetworkPolicy, {way}"),
     )
 
 

@@ -8,7 +8,7 @@ from collections.abc import Collection
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
-from sealcluster.api.remedies import worded
+from sealcluster.api.remedies import joined, worded
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Problem
 from sealcluster.core.state import StateRecord
@@ -129,7 +129,7 @@ def _with_rebuild(view: ClusterView, problem: Problem, *, is_outdated: bool) -> 
     if is_outdated:
         return replace(problem, remedy=f"unless another manager is the right one, {way_to_rebuild(view)}")
     way = way_to_rebuild(view) if has_backup(view) else "you need a backup of your own (docs/disaster-recovery.md)"
-    return replace(problem, remedy=f"{problem.remedy}; to keep the cluster instead, {way}")
+    return replace(problem, remedy=joined(problem.remedy, f"to keep the cluster instead, {way}"))
 
 
 def _is_answered(view: ClusterView, host: HostView) -> bool:

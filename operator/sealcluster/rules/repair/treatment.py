@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import joined
 from sealcluster.core.digest import digest
 from sealcluster.core.disruption.drain_purpose import Purpose
 from sealcluster.core.disruption.drains import drain_of
@@ -243,22 +244,22 @@ def _left_to_person(view: ClusterView, host: HostView, symptom: Symptom, why: st
     assert host.facts is not None
     sharing = [name for name in sick if symptom in view.hosts[name].symptoms]
     if are_too_many(view, sharing):
-        remedy = f"{symptom.remedy}; fix what these hosts have in common, and restart {symptom.subject} where it still fails then"
+        remedy = joined(symptom.remedy, f"fix what these hosts have in common, and restart {symptom.subject} where it still fails then")
         return replace(_needs_person(host, symptom, _together(sharing)), remedy=remedy)
     if blames_settings(host.facts, symptom):
-        return replace(_needs_person(host, symptom, why), remedy=f"correct the setting that the error names; {symptom.remedy}")
+        return replace(_needs_person(host, symptom, why), remedy=joined("correct the setting that the error names", symptom.remedy))
     if _has_just_failed(view, host, symptom, REBUILD):
         return _after_futile_rebuild(host, symptom, why)
     needs_slot = symptom.part not in ONLY_RESTARTED and view.has_ready_node(host)
     if needs_slot and (wait := Budget(view).reason_to_wait(host, Purpose.REPAIR)):
-        return replace(_needs_person(host, symptom, why), remedy=f"{symptom.remedy}; a request for its repair would wait for {wait}")
+        return replace(_needs_person(host, symptom, why), remedy=joined(symptom.remedy, f"a request for its repair would wait for {wait}"))
     if symptom.part in ONLY_RESTARTED:
         steps = "a restart"
     elif _has_just_failed(view, host, symptom, REBOOT):
         steps = "a rebuild, which comes after another restart and reboot"
     else:
         steps = "a reboot and a rebuild"
-    return replace(_needs_person(host, symptom, why), remedy=f"{symptom.remedy}; or allow {steps}: {repair_command(view, host.name)}")
+    return replace(_needs_person(host, symptom, why), remedy=joined(symptom.remedy, f"or allow {steps}: {repair_command(view, host.name)}"))
 
 
 def _has_just_failed(view: ClusterView, host: HostView, symptom: Symptom, step: ActionType) -> bool:
@@ -269,7 +270,7 @@ def _has_just_failed(view: ClusterView, host: HostView, symptom: Symptom, step: 
 
 def _after_futile_rebuild(host: HostView, symptom: Symptom, why: str) -> Problem:
     """Return the problem of a host for which no step is left."""
-    return replace(_needs_person(host, symptom, why), remedy=f"{symptom.remedy}; fix the cause by hand, or replace the host")
+    return replace(_needs_person(host, symptom, why), remedy=joined(symptom.remedy, "fix the cause by hand, or replace the host"))
 
 
 def _with_known_cause(host: HostView, symptom: Symptom, left_out: str, cause: Cause) -> Problem:
