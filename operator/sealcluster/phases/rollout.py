@@ -360,17 +360,16 @@ class Rollout(Phase):
         why = "it is held back" if is_held_back(view, host) else "its update has ended"
         if was_in_maintenance:
             why = "its maintenance has ended"
-        action = self._return_action(view, host, why)
-        waiting_for = _reason_not_to_uncordon(view, host) or action.waiting_for
-        return replace(action, waiting_for=waiting_for, watch_slowly=reason_to_await_reboot(view, host) is None)
+        action = self._return_action(view, host, why, _reason_not_to_uncordon(view, host))
+        return replace(action, watch_slowly=reason_to_await_reboot(view, host) is None)
 
-    def _return_action(self, view: ClusterView, host: HostView, why: str) -> Action:
+    def _return_action(self, view: ClusterView, host: HostView, why: str, first_wait: Wait | None = None) -> Action:
         """Return the next step that lets a drained host take pods again: its tests begin, and our cordon ends once they have passed."""
         kind = TEST if drained_for(host.entry) and drain_of(view, host).has_planned_cordon else UNCORDON
         waiting_for = reason_to_keep_cordon(view, host) if is_on_trial(view, host) else None
         if not view.cluster.reachable:
             waiting_for = REACHABLE_API_SERVER
-        return Action(self.name, kind, host.name, why=why, waiting_for=waiting_for, watch=(host.name,), watch_slowly=True)
+        return Action(self.name, kind, host.name, why=why, waiting_for=first_wait or waiting_for, watch=(host.name,), watch_slowly=True)
 
     # --- carrying out the actions ------------------------------------------------------------------------------
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:

@@ -28,6 +28,7 @@ OBSTACLES = {
     WaitCause.REPLACED_FILES: [INSTALLED, REPLACED],
     WaitCause.CONTROL_PLANE: s.etcd_stopped("m2"),
     WaitCause.BUDGET: [s.in_maintenance("w1"), drained("w1", "maintenance")],
+    WaitCause.REFUSED_PODS: s.api(pod_refusal="a webhook is down"),
     WaitCause.OBJECT_GATES: GATES,
     WaitCause.OTHER_JOB: s.job("m1", "pull"),
     WaitCause.ETCD_MEMBERS: s.under_way(NEW_MEMBER),
