@@ -156,7 +156,7 @@ def _values(name: str, file: Path, user: str, port: int) -> Values:
     program = shutil.which("ssh")
     if program is None:
         if any(settings_in(file)):  # ignoring a ProxyJump or a HostName could lead to another machine
-            raise unreadable(file, "that needs the program ssh, which is not installed", "install OpenSSH's client, or move the file away")
+            raise unreadable(file, "that needs the command ssh, which is not installed", "install OpenSSH's client, or move the file away")
         return {}
     if file.is_file():
         _refuse_carriage_returns(file)

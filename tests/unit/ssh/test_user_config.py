@@ -78,7 +78,7 @@ def test_a_byte_order_mark_never_leads_to_another_host(read):
 def test_without_ssh_no_setting_is_ignored_in_silence(read, monkeypatch):
     monkeypatch.setenv("PATH", "")
     assert read("# nothing yet\n") == HostConfig("m1")
-    with pytest.raises(TerminalError, match="needs the program ssh") as refused:
+    with pytest.raises(TerminalError, match="needs the command ssh") as refused:
         read("Host m1\n  ProxyJump gate\n")
     assert "install OpenSSH's client" in refused.value.remedy
 
