@@ -206,7 +206,7 @@ def test_the_stop_names_a_held_worker_that_the_correction_does_not_reach():
     simulate(cluster(*HOSTS[:2]), scenario)
 
 
-# --- applications on the control plane -----------------------------------------------------------------------------------
+# --- upgrades, and applications on the control plane -----------------------------------------------------------------------------
 OLD, NEW = "v1.34.4", "v1.35.2"
 MEMBERS = ("m1", "m2")
 
@@ -216,6 +216,19 @@ def compact(version, *workers, blog="v1", **shop):
     hosts = rows(*MEMBERS, **dict.fromkeys(MEMBERS, ("control-plane", "worker")))
     entries = [*images(version), add_ons.entry("blog", values={"greeting": blog}), add_ons.entry("shop", values=shop)]
     return specs.spec(hosts=[*hosts, *workers], images=entries)
+
+
+@pytest.mark.thorough
+def test_an_upgrade_that_breaks_an_application_stops_with_the_smallest_manifest():
+    async def scenario(sim):
+        await sim.settled()
+        apps = await install(
+            sim, shop := Application("shop", 3, fails_on=lambda machine: kubelet_version(machine) == NEW), "w1", "w2", "w3"
+        )
+        await stopped(sim, cluster(*HOSTS, images=images(NEW)))
+        assert (apps.working(shop) > 0, kubelet_version(sim.machine("w3"))) == (True, OLD)
+
+    simulate(cluster(*HOSTS, images=images(OLD)), scenario)
 
 
 def upgraded(sim):
