@@ -20,7 +20,7 @@ from pathlib import Path
 
 from simulator import adopted_clusters, dead_hosts, random_scenario, scenarios, specs
 from simulator.day_two import batch
-from simulator.day_two.drawing import drawn
+from simulator.day_two.drawing import drawn, drawn_with_waiting_update
 from simulator.day_two.runner import by_cluster
 from simulator.day_two.scenario import scenarios_in
 from simulator.model.images import FAR, NEWER
@@ -41,6 +41,7 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument("--upgrade", action="store_true", help="the faults hit the upgrade of a finished cluster")
     parser.add_argument("--secrets", action="store_true", help="the spec has every kind of Secret, and whatever fails quotes them")
     parser.add_argument("--day-two", action="store_true", help="overlapping operations on a running cluster instead of faults")
+    parser.add_argument("--waiting", action="store_true", help="faults that are repaired while an update waits")
     parser.add_argument("--scenario", metavar="LINE", help="run the overlapping operations of this line, or with -, of each line of stdin")
     parser.add_argument(
         "--shrink", action="store_true", help="leave out the operations that a failure of --day-two or --scenario does not need"
@@ -68,11 +69,12 @@ def main(arguments: list[str] | None = None) -> int:
         return _crashes(scenario(options.crash, options.control_planes, options.workers, options.seed), options.every)
     if options.twin:
         return _twins(parser, options)
-    if not options.day_two and not options.scenario:
+    if not (options.day_two or options.waiting or options.scenario):
         return _runs(options)
     try:
         lines = sys.stdin.read() if options.scenario == "-" else options.scenario
-        chosen = scenarios_in(lines) if options.scenario else map(drawn, range(options.seed, options.seed + options.runs))
+        draw = drawn_with_waiting_update if options.waiting else drawn
+        chosen = scenarios_in(lines) if options.scenario else map(draw, range(options.seed, options.seed + options.runs))
         groups = by_cluster(chosen)
     except ValueError as error:
         parser.error(str(error))

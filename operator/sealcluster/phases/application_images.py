@@ -20,6 +20,7 @@ from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.errors import JobFailed, SealError, TerminalError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images.resolved import ImageInfo, image_set
+from sealcluster.core.objects import short_list
 from sealcluster.core.observed_cluster import is_add_on
 from sealcluster.core.ops import Job, RunCommands
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
@@ -31,20 +32,25 @@ from sealcluster.core.waits import Wait, WaitCause, cause_of
 from sealcluster.phases.base import Context, Executor, Phase, provisioning
 from sealcluster.phases.steps.add_on_survey import Surveyor
 from sealcluster.phases.steps.add_ons import AddOnChange
+from sealcluster.phases.steps.running_add_ons import restore, restoring_on_failure
 from sealcluster.rules import waits
 from sealcluster.rules.add_ons.checks import check_application, check_version
 from sealcluster.rules.add_ons.commands import (
     application_digest,
     commands,
-    digests_of_all_architectures,
+    commands_succeeded,
+    has_successful_record,
     host_commands_digest,
     job_digest,
     job_name,
+    lacks_referenced_configs,
+    must_record_configs,
     raw_commands,
 )
-from sealcluster.rules.add_ons.configs import NO_CONFIGS, configs_digest, configs_of
+from sealcluster.rules.add_ons.configs import NO_CONFIGS, configs_digest
 from sealcluster.rules.add_ons.host_needs import check_joined_hosts
 from sealcluster.rules.add_ons.inputs import wanted_add_on
+from sealcluster.rules.add_ons.network_updates import needs_repair
 from sealcluster.rules.add_ons.order import (
     TIMEOUT,
     images_before,
@@ -55,6 +61,7 @@ from sealcluster.rules.add_ons.order import (
     wait_for_earlier_add_on,
     wait_for_unreachable_runner,
 )
+from sealcluster.rules.add_ons.running_version import lost_objects, must_keep_manifests
 from sealcluster.rules.add_ons.sealos_images import find_sealos_call, installs_tool
 from sealcluster.rules.add_ons.single_network import with_network_recorded
 from sealcluster.rules.add_ons.state import Need, Verdict, has_returned, is_left_alone, judge_add_on
@@ -72,6 +79,8 @@ RECORD = ActionType("record", "record the configs of {subject}", Stops.NOTHING)
 RESUME = ActionType("resume", "record that {subject} is in the spec again", Stops.NOTHING)
 APPLY = ActionType("apply", "apply the add-on {subject}", Stops.NOTHING)
 REMOVE = ActionType("remove", "remove the add-on {subject}", Stops.PODS)
+RESTORE = ActionType("restore", "restore the add-on {subject} as it ran", Stops.NOTHING, permit=CLUSTER_WORK.without(Input.HOST_FILES))
+KEEP = ActionType("keep", "store the manifests of the add-on {subject}", Stops.NOTHING)
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,7 +121,7 @@ class ApplicationImages(Phase):
                 else:
                     why = "they have not run here"
                     actions.append(Action(self.name, RUN, host.name, why=why, subject=image.name, job=job))
-        applications = self._plan_applications(view)
+        applications = self._with_restorations(view, self._plan_applications(view))
         return replace(
             applications,
             actions=(*actions, *applications.actions),
@@ -149,6 +158,22 @@ class ApplicationImages(Phase):
         total = len(images) + len(view.unknown_images)
         return PhasePlan(tuple(actions), (*problems, *decisions), done=len(images) - unfinished, total=total)
 
+    def _with_restorations(self, view: ClusterView, plan: PhasePlan) -> PhasePlan:
+        """Return the plan with a repair of each add-on that has lost objects, and that is not about to be applied."""
+        are_images_coming = not view.images and all(failure.problem.phase != PULL_IMAGES for failure in view.failures.values())
+        if are_images_coming or not view.cluster.reachable:
+            return plan
+        restoring = {action.subject for action in view.running.values() if action.type is RESTORE}
+        wait = waits.for_time("its deleted objects to be restored")
+        actions = [replace(each, waiting_for=each.waiting_for or wait) if each.subject in restoring else each for each in plan.actions]
+        starting = (each for each in plan.actions if not each.waiting_for and not (each.needs_newest_spec and view.state.ran.in_force))
+        changing = {each.subject for each in (*starting, *view.running.values()) if each.type is APPLY}
+        for entry in view.spec.images:
+            lost = lost_objects(view, entry)
+            if lost and entry.name not in changing and view.cluster.add_ons[entry.name].digest:
+                actions.append(Action(self.name, RESTORE, why=f"{short_list(lost)} was deleted", subject=entry.name))
+        return replace(plan, actions=tuple(actions))
+
     def _unless_undecided(self, view: ClusterView, image: ImageInfo, step: _Step) -> _Step:
         """Return the step, with a wait if it would begin an update of the pod network that lacks its approval or its window."""
         action = step.action
@@ -176,8 +201,10 @@ class ApplicationImages(Phase):
         if is_left_alone(view, image.name):
             return _Step()
         if is_held(view, image.name):
+            if commands_succeeded(view, image) and needs_repair(view, image):  # the image that it had before stands in
+                return _Step(self._plan_pod_network_repair(view, image))
             return _Step(blocks_later=image.name not in view.state.guests)
-        if not _lacks_referenced_configs(view):
+        if not lacks_referenced_configs(view):
             check_application(view, image)
         earlier_change = check_joined_hosts(view, image) or earlier_change
         if is_add_on(view.spec, image):
@@ -186,12 +213,12 @@ class ApplicationImages(Phase):
             is_under_way = action is not None and not action.waiting_for and action.key not in view.failures
             is_being_removed = verdict.need is Need.REMOVE and is_under_way
             return _Step(action, blocks_later=verdict.need is Need.APPLY or is_being_removed)
-        if not _commands_succeeded(view, image):
+        if not commands_succeeded(view, image):
             _refuse_sealos_calls(view, image)
             return _Step(self._plan_commands(view, image, earlier_change), blocks_later=True)
-        if _pod_network_needs_repair(view, image):
+        if needs_repair(view, image):
             return _Step(self._plan_pod_network_repair(view, image))
-        if _must_record_configs(view, image):
+        if must_record_configs(view, image):
             why = "an earlier release has not"
             return _Step(Action(self.name, RECORD, why=why, subject=image.name, housekeeping=True))
         return _Step()
@@ -205,6 +232,8 @@ class ApplicationImages(Phase):
     ) -> Action | None:
         """Return the action that applies, repairs or removes an add-on, or that first installs a tool for it."""
         if verdict.need is Need.NOTHING:
+            if verdict.state is AddOnState.READY and view.leader is not None and must_keep_manifests(view, image.name):
+                return Action(self.name, KEEP, why="an earlier release has not", subject=image.name, housekeeping=True)
             return None
         waiting_for = REACHABLE_API_SERVER if view.leader is None else wait_for_unreachable_runner(view, image)
         if verdict.need is Need.REMOVE:
@@ -252,7 +281,7 @@ class ApplicationImages(Phase):
                 return installation
         host_name = runner.name if runner is not None else ""
         why = "they have not succeeded yet"
-        if _has_successful_record(view, image):
+        if has_successful_record(view, image):
             why = "its files in spec.configs have changed"
         return Action(
             self.name,
@@ -323,11 +352,19 @@ class ApplicationImages(Phase):
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Change an add-on, record an application's configs, or run the commands of an image."""
+        if action.type is RESTORE:
+            await restore(context, view, action.subject)
+            return
+        if action.type is KEEP:
+            assert view.leader is not None
+            await AddOnChange(context, view, action.subject, view.leader.name).keep_manifests()
+            return
         is_application = any((image.name, image.type) == (action.subject, "application") for image in view.any_images)
         if view.state.ran.spec and is_application and action.type is not INSTALL:
             await context.executor.update_state(lambda state: with_running_application(state, view, action.subject))
         if action.type in (APPLY, REMOVE):
-            await self._change_add_on(context, view, action)
+            async with restoring_on_failure(context, view, action.subject):
+                await self._change_add_on(context, view, action)
             return
         if action.type is RESUME:
             returned = replace(view.state.guests[action.subject], abandoned="")
@@ -365,7 +402,7 @@ class ApplicationImages(Phase):
 
         has_run = host.done(step, job_digest(view, image)) and not before_restore(host, step)
         had_other_configs = before is not None and before.configs not in ("", configs)
-        if not has_run or had_other_configs or _pod_network_needs_repair(view, image):
+        if not has_run or had_other_configs or needs_repair(view, image):
             job = await self._prepare_job(context, view, host, image)
             await self._record(context, view, image, result(STARTED))
             try:
@@ -438,7 +475,7 @@ def unready_add_on(view: ClusterView) -> ConditionValue | None:
 # --- what an application needs -------------------------------------------------------------------------------------
 def _is_repair(view: ClusterView, image: ImageInfo, action: Action) -> bool:
     """Return True for a repair. It goes on while the running spec is in force, because a join may need the pod network."""
-    return _pod_network_needs_repair(view, image) or (action.type is APPLY and judge_add_on(view, image).need is Need.REPAIR)
+    return needs_repair(view, image) or (action.type is APPLY and judge_add_on(view, image).need is Need.REPAIR)
 
 
 def _unknown_before(view: ClusterView, image: ImageInfo) -> list[str]:
@@ -460,50 +497,6 @@ def _lets_pass(view: ClusterView, earlier: Action | None, image: ImageInfo) -> b
         return True
     is_installed = image.name in view.state.guests  # so it may have the object that the earlier one wants
     return is_installed and view.failures[earlier.key].problem.reason is Reason.ADD_ON_NEEDS_CONSENT
-
-
-def _lacks_referenced_configs(view: ClusterView) -> bool:
-    """Return True while a Secret or ConfigMap that the spec refers to cannot be read."""
-    return any(problem.missing is Input.HOST_FILES for problem in view.problems)
-
-
-def _has_successful_record(view: ClusterView, image: ImageInfo) -> bool:
-    """Return True if the state record says that this image's commands have succeeded, with whichever configs."""
-    record = view.state.guests.get(image.name)
-    if record is None or record.rc != 0:
-        return False
-    return record.digest in digests_of_all_architectures(view, image)
-
-
-def _commands_succeeded(view: ClusterView, image: ImageInfo) -> bool:
-    """Return True if the application's commands have succeeded, and its configs are not known to have changed since."""
-    if not _has_successful_record(view, image):
-        return False
-    has_same_configs = view.state.guests[image.name].configs in ("", configs_digest(view, image))
-    return has_same_configs or _lacks_referenced_configs(view)
-
-
-def _must_record_configs(view: ClusterView, image: ImageInfo) -> bool:
-    """Return True if the application's record has no digest of its configs, and one refers to a Secret or ConfigMap.
-
-    Earlier releases did not store the digest. Without it, a change of the referenced text would go unnoticed.
-    """
-    if view.state.guests[image.name].configs:
-        return False
-    return any(config.data_from for config in configs_of(view, image))
-
-
-def _pod_network_needs_repair(view: ClusterView, image: ImageInfo) -> bool:
-    """Return True if this pod network's objects are gone, and a person has asked to retry since it was applied.
-
-    The objects of a pod network that is not built in are not known for sure, so the cluster must also be unhealthy.
-    """
-    record = view.state.guests.get(image.name)
-    if view.retried_at is None or record is None or record.time >= view.retried_at:
-        return False
-    if not view.is_pod_network(image) or not view.network.lacks_objects:
-        return False
-    return view.network.built_in or not view.healthy or bool(view.network.remark)
 
 
 def _is_tool(view: ClusterView, image: ImageInfo) -> bool:

@@ -23,7 +23,7 @@ from sealcluster.rules.disruption.disruption import reason_not_to_disrupt
 from sealcluster.rules.etcd.health import CORRUPT, MIB, NEARLY_FULL, NOSPACE, alarms, exceeds, in_quorum
 from sealcluster.rules.etcd.quota import interrupted_raises, quota_with_room
 from sealcluster.rules.etcd.snapshots import STARTUP_DELAY
-from sealcluster.rules.rollout.approval import closed_window, missing_approval
+from sealcluster.rules.rollout.approval import closed_window, is_put_off, missing_approval
 from sealcluster.rules.rollout.progress import held_back
 
 DEFRAGMENT = ActionType("defragment", "defragment etcd", Stops.ETCD, permit=UPKEEP)
@@ -87,7 +87,8 @@ class EtcdSpace(Phase):
 
         A command that ends soon begins none, and neither does a cluster that is unhealthy or being updated.
         """
-        if not view.healthy or view.updates.outdated - held_back(view):
+        is_being_updated = bool(view.updates.outdated - held_back(view)) and not is_put_off(view)
+        if not view.healthy or is_being_updated:
             return PhasePlan()
         due = [name for name, etcd in in_quorum(view).items() if self._is_due(view, view.hosts[name], etcd.database)]
         if not due or view.observed_for < STARTUP_DELAY:

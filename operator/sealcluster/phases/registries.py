@@ -8,11 +8,12 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.hosts.bootstrap import bootstrapped
 from sealcluster.rules.hosts.rootfs_files import files_digest
-from sealcluster.rules.registry.registries import settings_known, wanted_digests, wanted_files, written_files
+from sealcluster.rules.registry.registries import lost_files, settings_known, wanted_digests, wanted_files, written_files
 from sealcluster.rules.registry.registry_access import reason_to_await_port
 from sealcluster.rules.registry.registry_tls import keys_in_use
 
 WRITE = ActionType("write", "write the settings of registries", Stops.NOTHING)
+RESTORE = ActionType("restore", "restore the settings of registries", Stops.NOTHING)
 REGISTRIES_JOB = "registries"
 
 
@@ -29,7 +30,8 @@ class Registries(Phase):
     def plan(self, view: ClusterView) -> PhasePlan:
         """Plan to write the files on each host that has our container runtime and other files than the spec's."""
         if not settings_known(view):
-            return PhasePlan()
+            damaged = (host for host in view.desired_hosts if not host.foreign and lost_files(view, host))
+            return PhasePlan(tuple(Action(self.name, RESTORE, host.name, why="they were changed", job=REGISTRIES_JOB) for host in damaged))
         actions = []
         total = 0
         for host in view.desired_hosts:
@@ -50,7 +52,8 @@ class Registries(Phase):
 
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Write the files, and remove those of registries that have left the spec."""
-        files = wanted_files(view, keys_in_use(view, view.hosts[action.host]))
-        obsolete = written_files(view.hosts[action.host]).keys() - {file.path for file in files}
+        host = view.hosts[action.host]
+        files = lost_files(view, host) if action.type is RESTORE else wanted_files(view, keys_in_use(view, host))
+        obsolete = set() if action.type is RESTORE else written_files(host).keys() - {file.path for file in files}
         job = Job(REGISTRIES_JOB, files_digest(files), WriteRegistries(files, tuple(sorted(obsolete))), timeout=120)
         await context.executor.run(action.host, job, reason=Reason.HOST_CHANGE_FAILED, ends_action=True)

@@ -28,7 +28,8 @@ def test_other_work_goes_on_while_the_values_of_an_add_on_are_missing():
         sim.machine("w1").units.stop("kubelet", sim.model.now(), failed=True)
         report = await sim.until(lambda _: sim.machine("w1").units.active("kubelet"), SOON)
         assert not report.ready and state_of(report, "blog") is AddOnState.FAILED
-        assert not [line for line in writes(sim, since) if "blog" in line]
+        assert [line for line in writes(sim, since) if "blog" in line] == ["creates Deployment blog/blog"]
+        assert api(sim).find(deployment("blog"))["spec"]["template"]["greeting"] == "secret"
         sim.management.set("Secret", "values", {"yaml": "greeting: secret"})
         await sim.settled(SOON)
         assert greeting(sim, "blog") == "secret"

@@ -13,7 +13,7 @@ from simulator.day_two.table import OPERATIONS
 PAIRS = list(combinations(sorted(OPERATIONS), 2))
 NEED_IMAGES = {
     *("moved-disk", "replaced-disk", "wrong-disk", "applications", "incompatible-application", "harmful-script"),
-    *("rebooting-script", "broken-join", "broken-update", "broken-reboot", "lost-control-plane"),
+    *("rebooting-script", "broken-join", "broken-update", "broken-reboot", "lost-control-plane", "waiting-update"),
     *("proxy-setting", "missing-text", "custom-ca", "registry-tls", "plain-registry", "host-script", "faulty-drop-in"),
     *("add-on", "add-on-value", "removed-add-on", "deleted-workload", "entry", "packed-images", "image-user", "no-image-users"),
     *("task", "dropped-gate", "tuned-etcd", "mistuned-etcd", "new-recipe", "storage", "local-volume", "lost-workloads"),

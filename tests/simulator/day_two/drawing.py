@@ -76,6 +76,13 @@ def drawn(seed: int) -> Scenario:
     return Scenario(cluster, seed, tuple(with_set_ups(names)))
 
 
+def drawn_with_waiting_update(seed: int) -> Scenario:
+    """Return a scenario of only the operation `waiting-update`. Its clusters are larger, because many repairs need a second host."""
+    clusters = [cluster for cluster in _CLUSTERS if cluster in _clusters_for("waiting-update") and cluster[:2] in ((1, 1), (3, 0))]
+    (cluster,) = random.Random(f"waiting/{seed}").choices(clusters, [cluster.workers * 3 + 1 for cluster in clusters])
+    return Scenario(cluster, seed, ("waiting-update",))
+
+
 def obstacle(scenario: Scenario) -> str:
     """Return why this scenario cannot run; empty if it can."""
     for index, name in enumerate(scenario.operations):

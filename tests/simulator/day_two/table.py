@@ -21,6 +21,7 @@ from simulator.day_two.operations import (
     requests,
     reverts,
     updates,
+    waiting,
 )
 from simulator.day_two.scenario import Cluster, Origin
 
@@ -139,6 +140,7 @@ OPERATIONS: dict[str, Operation] = {
     "restore-by-hand": Operation(reverts.restore_by_hand, once=True, weight=0.3),
     # faults
     "drift": Operation(drift.run_playbook, weight=2),
+    "waiting-update": Operation(waiting.break_while_update_waits, _WITH_IMAGES, once=True, weight=0),
     "power-loss": Operation(faults.lose_power, weight=2),
     "power-return": Operation(faults.power_returns, after=("power-loss",), weight=0.5),
     "lost-host": Operation(faults.lose_host, hosts=2),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Mapping
-from dataclasses import astuple, dataclass, field
+from dataclasses import astuple, dataclass, field, replace
 
 from sealcluster.core.objects import DEFINITION, Object, ObjectId, field_at
 
@@ -101,6 +101,11 @@ def inventory_id(name: str) -> ObjectId:
     return ObjectId("v1", "ConfigMap", "kube-system", f"sealcluster-add-on-{name}")
 
 
+def applied_id(name: str) -> ObjectId:
+    """Return the identity of the Secret with the manifests that were last applied for an add-on."""
+    return replace(inventory_id(name), kind="Secret")
+
+
 @dataclass(frozen=True, slots=True)
 class Inventory:
     """What an add-on has put into the cluster. It is kept there, so that a restore of etcd takes it back together with the objects."""
@@ -132,6 +137,8 @@ class Inventory:
     """The runs of delete hooks that have succeeded in this change."""
     outdated: frozenset[ObjectId] = frozenset()
     """Its own definitions that stayed as they were, because the new ones lack a stored version."""
+    keeps_manifests: bool = False
+    """True if the Secret `applied_id` is up to date. Earlier releases did not write it."""
 
     def config_map(self, name: str) -> Object:
         """Return the object that stores the inventory of the add-on with this name."""
@@ -150,6 +157,7 @@ class Inventory:
             "doomed": {uid: astuple(key) for uid, key in self.doomed.items()},
             "finishedHooks": sorted(self.finished_hooks),
             "outdated": sorted(map(astuple, self.outdated)),
+            "keepsManifests": self.keeps_manifests,
         }
         if given := {key: value for key, value in details.items() if value}:
             data["details"] = json.dumps(given, sort_keys=True)
@@ -177,6 +185,7 @@ class Inventory:
                 doomed={uid: _object_id(key) for uid, key in details.get("doomed", {}).items()},
                 finished_hooks=frozenset(map(str, details.get("finishedHooks", ()))),
                 outdated=frozenset(map(_object_id, details.get("outdated", ()))),
+                keeps_manifests=bool(details.get("keepsManifests")),
             )
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
             return cls()
@@ -214,3 +223,5 @@ class AddOnFacts:
     daemon_sets: int = 0
     idle: tuple[str, ...] = ()
     """Its DaemonSets that select no Node. They count as ready."""
+    keeps_manifests: bool = False
+    """That of its inventory."""

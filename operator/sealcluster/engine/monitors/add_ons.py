@@ -134,7 +134,7 @@ async def _read(api: Workload, name: str, facts: AddOnFacts, cluster: ClusterFac
     has_webhook = any(key.kind in WEBHOOKS for key in inventory.objects)
     facts = replace(facts, digest=inventory.digest, workloads=workloads, daemon_sets=daemon_sets, has_webhook=has_webhook)
     may_share = bool(inventory.shared) or not inventory.describes_releases
-    facts = replace(facts, could_take_more=may_share and not inventory.took_all)
+    facts = replace(facts, could_take_more=may_share and not inventory.took_all, keeps_manifests=inventory.keeps_manifests)
     if everything:
         facts = await _with_neighbours(api, facts, inventory)
     keys = [key for key in inventory.objects if everything or key.group_kind in WORKLOADS or key.is_custom]

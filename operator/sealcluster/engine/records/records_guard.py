@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
@@ -26,8 +27,12 @@ from sealcluster.rules import waits
 from sealcluster.rules.hosts import missing_data
 from sealcluster.rules.records import generations, running_spec
 from sealcluster.rules.records.unrecorded_cluster import hold_for_unrecorded_cluster, newly_claimed_hosts, with_claims_seen
+from sealcluster.rules.rollout import running_repairs
 
 log = logging.getLogger("sealcluster.engine")
+
+BETWEEN_FUTILE_REPAIRS = 600.0
+"""Seconds for which the running spec stays out of force after its images could not be had, so that the update can go on."""
 
 
 class RecordsGuard:
@@ -40,6 +45,7 @@ class RecordsGuard:
         self._observer = observer
         self._store = observer.state_store
         self._keys = KeyReader(observer)
+        self._next_repair = -math.inf
         self._spec: tuple[SealClusterSpec, dict[str, str]] | None = None
         """The last spec and its parts: one of 2,000 hosts must not be hashed in every pass."""
         self._announced: dict[str, tuple[Generation, int]] = {}
@@ -91,7 +97,8 @@ class RecordsGuard:
         unconfirmed_backup = state.from_backup and lacks_a_witness
         if not keys_are_read or unconfirmed_backup:
             return self._set_hold(view, Hold(waits.for_connection("a control-plane host to confirm the records")))
-        if running_spec.needs_running_spec(view) and not self._store.read_only:
+        is_for_repair = view.monotonic >= self._next_repair and running_repairs.repair_needs_running_spec(view)
+        if (running_spec.needs_running_spec(view) or is_for_repair) and not self._store.read_only:
             return await self._update(running_spec.with_running_spec_in_force)
         return self._set_hold(view, running_spec.hold_for_wrong_version(view))
 
@@ -137,9 +144,11 @@ class RecordsGuard:
 
         if state.ran.in_force:
             only_housekeeping = all(action.housekeeping for action in work)
-            if only_housekeeping and running_spec.can_leave_running_spec(view):
+            if only_housekeeping and running_spec.can_leave_running_spec(view) and not running_repairs.is_repair_unfinished(view):
+                if running_repairs.lacks_running_images(view):
+                    self._next_repair = view.monotonic + BETWEEN_FUTILE_REPAIRS
                 return await self._update(not_in_force)
-        elif state.ran.spec and running_spec.caught_up(view):
+        elif state.ran.spec and running_spec.caught_up(view) and not running_repairs.network_keeps_running_spec(view):
             return await self._update(forgotten)
         return False
 

@@ -4,6 +4,7 @@ The inventory names an object before it is created, and until it is deleted. Not
 repair it.
 """
 
+import asyncio
 import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -12,7 +13,18 @@ from sealcluster.api import DeleteHooks, TakeOver
 from sealcluster.api.conditions import Reason
 from sealcluster.core import paths
 from sealcluster.core.add_ons import helm
-from sealcluster.core.add_ons.add_on import ADD_ON, SHIELDED, Chart, Inventory, add_on_job, holds_data, inventory_id, source_of
+from sealcluster.core.add_ons.add_on import (
+    ADD_ON,
+    SHIELDED,
+    Chart,
+    Inventory,
+    add_on_job,
+    applied_id,
+    holds_data,
+    inventory_id,
+    may_vanish,
+    source_of,
+)
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import JobFailed
 from sealcluster.core.objects import CLAIM, DEFINITION, Object, ObjectId, annotation, condition, reason_not_ready, uid_of
@@ -21,6 +33,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.phases.steps.add_on_objects import AddOnObjects
 from sealcluster.phases.steps.add_on_survey import Surveyor, read_objects, read_releases
+from sealcluster.render.applied_objects import applied_manifests, applied_secret
 from sealcluster.render.helm import failure_in
 from sealcluster.render.manifests import WEBHOOKS, stages
 from sealcluster.rules.add_ons.around_helm import (
@@ -35,6 +48,7 @@ from sealcluster.rules.add_ons.consent import former_installations, refusals
 from sealcluster.rules.add_ons.deletion import Stage
 from sealcluster.rules.add_ons.inputs import AddOn
 from sealcluster.rules.add_ons.order import lacks_pod_network
+from sealcluster.rules.add_ons.running_version import last_applied
 from sealcluster.rules.add_ons.survey import Survey
 
 TIMEOUT = 1800.0
@@ -72,6 +86,7 @@ class AddOnChange:
         during = await self._begin(change)
         await self._take_over(change)
         await self._install(change, add_on)
+        await self._keep_manifests(change)  # before anything is pruned, which a repair would bring back
 
         releases = await read_releases(self._objects.api, during.releases)
         objects = frozenset(change.applied).union(change.outdated, *(releases[key].deployed for key in survey.charts))
@@ -88,15 +103,46 @@ class AddOnChange:
             hooks=frozenset(hook.id for chart in survey.charts.values() for hook in chart.hooks),
             beside=tuple(former_installations(self._view, change)),
             took_all=change.entry.take_over is TakeOver.ALL,
+            keeps_manifests=True,
         )
         await self._store(after)
 
     async def remove(self, change: Change) -> None:
         """Delete what the change deletes, and then the inventory."""
         await self._prune(change, await self._begin(change))
-        stored = await self._objects.api.find_object(inventory_id(self._name))
-        if stored is not None:
-            await self._objects.api.delete_object(inventory_id(self._name), uid_of(stored))
+        await self._delete(applied_id(self._name))
+        await self._delete(inventory_id(self._name))
+
+    async def keep_manifests(self) -> None:
+        """Store the manifests of an add-on that an earlier release has applied as the spec has it. None of its objects is written."""
+        change, _ = await self._surveyor.change()
+        await self._keep_manifests(change)
+        await self._store(replace(change.survey.inventory, keeps_manifests=True))
+
+    async def restore(self) -> list[ObjectId]:
+        """Create the missing objects as they were last applied, and return those that stay missing. Existing ones are not written."""
+        api = self._objects.api
+        stored, secret = await api.find_object(inventory_id(self._name)), await api.find_object(applied_id(self._name))
+        inventory = Inventory.read(stored) if stored is not None else Inventory()
+        own = applied_manifests(secret) if secret is not None else []
+        manifests = last_applied(self._name, inventory, own, await read_releases(api, inventory.releases))
+        expected = {key for key in inventory.objects | inventory.shared if not may_vanish(key)}
+        missing = expected - (await read_objects(api, expected, {key for key in expected if key.is_custom})).keys()
+        staged = stages(manifest for key, manifest in manifests.items() if key in missing)
+        for manifest in (*staged.definitions, *staged.ordinary, *staged.custom):
+            if await api.find_object(ObjectId.of(manifest)) is None:  # one whose webhook was down may only have seemed missing
+                await self._objects.apply(manifest)
+        return sorted(missing - manifests.keys())
+
+    async def _keep_manifests(self, change: Change) -> None:
+        if secret := await asyncio.to_thread(applied_secret, self._name, list(change.applied.values())):
+            await self._objects.api.apply_object(secret)
+        else:
+            await self._delete(applied_id(self._name))
+
+    async def _delete(self, key: ObjectId) -> None:
+        if stored := await self._objects.api.find_object(key):
+            await self._objects.api.delete_object(key, uid_of(stored))
 
     async def _begin(self, change: Change) -> Inventory:
         """Store and return the inventory of a change that is under way: no digest, and both the old and the new objects.

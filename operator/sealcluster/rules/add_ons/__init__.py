@@ -8,6 +8,7 @@ destroy data, so each change begins with a *survey* of what exists. It is comput
 - Can the hosts that have joined run it? `host_needs.py`
 - Which values, files and charts does an add-on consist of? `inputs.py`
 - Is an add-on up to date and healthy, or must it be applied again? `state.py`
+- What brings deleted objects back while a change waits? `running_version.py`
 - Which of its objects exist, and whose are they? `survey.py`
 - Which objects does a change create, adopt, delete or keep? `change.py`
 - What does Kubernetes delete with them, and in which order do data survive? `deletion.py`

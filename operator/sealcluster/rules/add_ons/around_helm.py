@@ -75,12 +75,17 @@ def recreated_objects(change: Change) -> list[Object]:
     survey = change.survey
     needed = {*change.created, *(each.key for each in change.takeovers)}
     manifests = []
-    for key, (namespace, name) in survey.templated.items():
+    for key, release in survey.templated.items():
         if key in needed and not may_vanish(key):
-            marks = {"annotations": {RELEASE_NAMESPACE: namespace, RELEASE_NAME: name}, "labels": {MANAGED_BY: "Helm"}}
-            manifests.append(merged(survey.wanted[key], {"metadata": marks}))
+            manifests.append(with_marks_of(release, survey.wanted[key]))
     staged = stages(manifests)
     return [*staged.definitions, *staged.ordinary, *staged.custom]
+
+
+def with_marks_of(release: ReleaseId, manifest: Object) -> Object:
+    """Return the manifest with the marks by which Helm knows an object of this release."""
+    marks = {"annotations": {RELEASE_NAMESPACE: release[0], RELEASE_NAME: release[1]}, "labels": {MANAGED_BY: "Helm"}}
+    return dict(merged(manifest, {"metadata": marks}))
 
 
 def with_versions_in_use(survey: Survey, definition: Object) -> Object:

@@ -5,9 +5,10 @@ from dataclasses import replace
 from sealcluster.core.digest import digest, digest_items
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images.resolved import ImageInfo
+from sealcluster.core.safety.permits import Input
 from sealcluster.core.view import ClusterView
 from sealcluster.render.variables import expand
-from sealcluster.rules.add_ons.configs import NO_CONFIGS, configs_digest
+from sealcluster.rules.add_ons.configs import NO_CONFIGS, configs_digest, configs_of
 from sealcluster.rules.hosts.environment import entry_env, host_env
 
 
@@ -60,3 +61,34 @@ def digests_of_all_architectures(view: ClusterView, image: ImageInfo) -> set[str
     if record is not None and record.ref == image.ref:
         image_digests.extend(record.digests.values())
     return {application_digest(view, replace(image, digest=known)) for known in image_digests}
+
+
+def lacks_referenced_configs(view: ClusterView) -> bool:
+    """Return True while a Secret or ConfigMap that the spec refers to cannot be read."""
+    return any(problem.missing is Input.HOST_FILES for problem in view.problems)
+
+
+def has_successful_record(view: ClusterView, image: ImageInfo) -> bool:
+    """Return True if the state record says that this image's commands have succeeded, with whichever configs."""
+    record = view.state.guests.get(image.name)
+    if record is None or record.rc != 0:
+        return False
+    return record.digest in digests_of_all_architectures(view, image)
+
+
+def commands_succeeded(view: ClusterView, image: ImageInfo) -> bool:
+    """Return True if the application's commands have succeeded, and its configs are not known to have changed since."""
+    if not has_successful_record(view, image):
+        return False
+    has_same_configs = view.state.guests[image.name].configs in ("", configs_digest(view, image))
+    return has_same_configs or lacks_referenced_configs(view)
+
+
+def must_record_configs(view: ClusterView, image: ImageInfo) -> bool:
+    """Return True if the application's record has no digest of its configs, and one refers to a Secret or ConfigMap.
+
+    Earlier releases did not store the digest. Without it, a change of the referenced text would go unnoticed.
+    """
+    if view.state.guests[image.name].configs:
+        return False
+    return any(config.data_from for config in configs_of(view, image))

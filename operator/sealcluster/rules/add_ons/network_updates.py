@@ -28,6 +28,8 @@ def is_network_update(view: ClusterView, image: ImageInfo) -> bool:
     """Return True if the spec asks for a change of the installed pod network, and that change has not begun."""
     if not is_network(view, image) or is_left_alone(view, image.name) or is_held(view, image.name):
         return False
+    if image.name not in view.state.guests and _has_lost_its_record(view, image):
+        return True
     if image.name not in view.state.guests:  # under another name, it may be installed all the same
         former_names = view.state.pod_networks.keys() - {entry.name for entry in view.spec.images}
         return any(view.state.guests[name].rc == 0 for name in former_names if name in view.state.guests)
@@ -35,6 +37,12 @@ def is_network_update(view: ClusterView, image: ImageInfo) -> bool:
         return has_other_inputs(view, image) and (not is_add_on(view.spec, image) or judge_add_on(view, image).need is Need.APPLY)
     except TerminalError:  # the phase reports values that cannot be read, and applies nothing
         return False
+
+
+def _has_lost_its_record(view: ClusterView, image: ImageInfo) -> bool:
+    """Return True if another version of this pod network was applied last. A restore drops the records that are newer than its snapshot."""
+    network = view.state.pod_networks.get(image.name)
+    return network is not None and (network.ref != image.ref or network.settings not in ("", settings_digest(view, image)))
 
 
 def has_network_update(view: ClusterView) -> bool:
@@ -91,6 +99,19 @@ def is_out_of_order(view: ClusterView, image: ImageInfo) -> bool:
     nodes = view.cluster.nodes
     failing = view.network.broken_on.union(view.network.without_agent if view.network.faults else ())
     return bool(nodes) and all(name in failing or not node.ready for name, node in nodes.items())
+
+
+def needs_repair(view: ClusterView, image: ImageInfo) -> bool:
+    """Return True if this pod network's objects are gone, and a person has asked to retry since it was applied.
+
+    The objects of a pod network that is not built in are not known for sure, so the cluster must also be unhealthy.
+    """
+    record = view.state.guests.get(image.name)
+    if view.retried_at is None or record is None or record.time >= view.retried_at:
+        return False
+    if not view.is_pod_network(image) or not view.network.lacks_objects:
+        return False
+    return view.network.built_in or not view.healthy or bool(view.network.remark)
 
 
 def _without_files(inputs: Mapping[str, str]) -> dict[str, str]:

@@ -2,7 +2,7 @@
 
 Backups and rebuilds need it. An upgrade may wait for its approval for weeks, and a control plane that is built from
 a snapshot of that time must not make the upgrade on the way. And a host that replaces a lost member of etcd joins
-with the running spec, before an upgrade stops one of the two members that are left.
+with the running spec, before an upgrade stops one of the two members that are left. Some repairs need it too: see `rules/rollout/running_repairs.py`.
 
 The state record holds it in `ran`. While `ran.in_force` is set, the cluster is reconciled to it instead of the spec,
 and no application is changed.

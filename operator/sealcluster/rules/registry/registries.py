@@ -13,13 +13,30 @@ from sealcluster.core.view import ClusterView
 from sealcluster.pki.registry import PullKeys
 from sealcluster.render.registries import FOLDER, Server, registry_files
 from sealcluster.rules.hosts.environment import registry_user
+from sealcluster.rules.names import digest_of
 from sealcluster.rules.registry.registry_tls import keys_in_use
 
 
 def settings_known(view: ClusterView) -> bool:
     """Return True if everything that the files are made from can be read."""
-    lacks_text = any(problem.missing is Input.REGISTRY_FILES for problem in view.problems)
-    return bool(view.images and view.registry_password) and not lacks_text
+    return bool(view.images) and _has_logins(view)
+
+
+def _has_logins(view: ClusterView) -> bool:
+    return bool(view.registry_password) and not any(problem.missing is Input.REGISTRY_FILES for problem in view.problems)
+
+
+def lost_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
+    """Return the missing and changed files as the host had them, while the images cannot be had.
+
+    Only the images tell whether hosts ask the cluster's registry first. The digest that the host has recorded shows which form it had.
+    """
+    files = host.facts.files if host.facts is not None else {}
+    lost = {(path, files[path].recorded) for path, actual in written_files(host).items() if actual != files[path].recorded}
+    if not lost or not _has_logins(view):
+        return ()
+    forms = (wanted_files(view, keys_in_use(view, host), asks_cluster=asks_cluster) for asks_cluster in (True, False))
+    return tuple({file.path: file for form in forms for file in form if (file.path, digest_of(file)) in lost}.values())
 
 
 def has_current_settings(view: ClusterView, host: HostView) -> bool:
@@ -45,11 +62,11 @@ def written_files(host: HostView) -> dict[str, str | None]:
     return {path: file.actual for path, file in files.items() if file.recorded and path.startswith(f"{FOLDER}/")}
 
 
-def wanted_files(view: ClusterView, keys: PullKeys | None) -> tuple[File, ...]:
+def wanted_files(view: ClusterView, keys: PullKeys | None, *, asks_cluster: bool = False) -> tuple[File, ...]:
     """Return containerd's files for `spec.registries`, on a host that pulls with these keys.
 
     For each registry, hosts ask the cluster's registry if it may have the images, then the registry's mirrors, and
-    then the registry itself.
+    then the registry itself. With `asks_cluster`, they ask it in any case.
     """
     if keys is None:
         cluster_registry = Server(f"http://{view.spec.registry.server}", (registry_user(view), view.registry_password))
@@ -61,7 +78,7 @@ def wanted_files(view: ClusterView, keys: PullKeys | None) -> tuple[File, ...]:
         domain = "registry-1.docker.io" if registry.name == "docker.io" else registry.name
         scheme = "http" if registry.plain_http else "https"
         origin = _server(view, f"{scheme}://{domain}", registry)
-        mirrors = [cluster_registry] if _cluster_has_images_of(view, registry.name) else []
+        mirrors = [cluster_registry] if asks_cluster or _cluster_has_images_of(view, registry.name) else []
         mirrors += [_server(view, mirror.url, mirror) for mirror in registry.mirrors]
         texts |= registry_files(registry.name, origin, mirrors)
     return tuple(File(path, text.encode()) for path, text in sorted(texts.items()))

@@ -1,6 +1,7 @@
 """Find drift on joined hosts: units, static pods, files and kernel settings that differ from what we left there."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import NamedTuple
 
 from sealcluster.core import paths
@@ -13,12 +14,13 @@ from sealcluster.core.safety.permits import UPKEEP
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption.disruption import is_stopping
 from sealcluster.rules.etcd.restore import must_resume
-from sealcluster.rules.hosts.distribute_rootfs import rootfs_ready
+from sealcluster.rules.hosts.distribute_rootfs import has_lost_rootfs, known_rootfs_digest, rootfs_ready
 from sealcluster.rules.hosts.rootfs_files import rootfs_files
 from sealcluster.rules.keys.encryption import encryption_files_to_rewrite
 from sealcluster.rules.kubeadm.kubeadm_inputs import has_addon
 from sealcluster.rules.names import digest_of, running_job
 from sealcluster.rules.network.hosts_file import HOSTS_JOB, entries_known, hosts_block, hosts_entries, hosts_file_written
+from sealcluster.rules.records.running_spec import as_running_spec
 from sealcluster.rules.registry.distribute_registry import REGISTRY_JOB
 from sealcluster.rules.registry.registry_tls import ACCESS_JOB, was_given
 from sealcluster.rules.repair.foreign_files import obstacle_to_start
@@ -109,7 +111,7 @@ def _drift_of_host(view: ClusterView, host: HostView) -> Iterator[Drift]:
             continue
         state = "missing" if file.actual is None else "changed"
         outcome = KEPT if path in kept else REPAIRED
-        if host.name in view.updates.outdated and path.startswith(f"{paths.rootfs(view.name)}/"):
+        if host.name in view.updates.outdated and path.startswith(f"{paths.rootfs(view.name)}/") and path not in differing:
             outcome = WITH_UPDATE
         yield Drift(host.name, f"{path} is {state}", outcome)
     if _hosts_file_changed(view, host):
@@ -193,7 +195,7 @@ def changed_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
 
 def _differing_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
     """Return the rendered files of the root file system that differ from their recorded digest, with absolute paths."""
-    if host.facts is None or not rootfs_ready(view, host):
+    if host.facts is None or host.foreign or has_lost_rootfs(view, host):
         return ()
     prefix = paths.rootfs(view.name) + "/"
     changed = set()
@@ -203,5 +205,24 @@ def _differing_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
             changed.add(path)
     if not changed:
         return ()
-    rendered = [file for file in rootfs_files(view, host) if prefix + file.path in changed]
+    rendered = [file for file in _rendered_files(view, host) if prefix + file.path in changed]
     return tuple(File(prefix + file.path, file.content, file.mode) for file in rendered)
+
+
+def _rendered_files(view: ClusterView, host: HostView) -> tuple[File, ...]:
+    """Return the rendered files that the host has had.
+
+    While it lacks its update, those are the files of the spec and of the running spec that have the digest which the host has recorded.
+    """
+    assert host.facts is not None
+    if rootfs_ready(view, host):
+        return rootfs_files(view, host)
+    if view.images_for(host):  # its root file system is being installed
+        return ()
+    running = replace(view, spec=as_running_spec(view.spec, view.state), images=view.images or view.former_images)
+    renderings = (rootfs_files(each, host) for each in (view, running) if known_rootfs_digest(each, host))
+    recorded = {(path, file.recorded) for path, file in host.facts.files.items()}
+    root = paths.rootfs(view.name)
+    return tuple(
+        {file.path: file for files in renderings for file in files if (f"{root}/{file.path}", digest_of(file)) in recorded}.values()
+    )

@@ -6,6 +6,7 @@ point, so its progress is read from the hosts' journals.
 
 - Which host is updated next, and what does each of the others wait for? `update_queue.py`
 - Does an update wait for an approval, a maintenance window or the pod network? `approval.py`
+- When does a repair need the images from before an update that waits? `running_repairs.py`
 - Which problems stop a rollout, and how are they reported? `obstacles.py`
 - Does a host need an update or a drain, and how far has it come? `progress.py`
 - Do the binaries of the next version accept the cluster's flags and feature gates? `flag_check.py`

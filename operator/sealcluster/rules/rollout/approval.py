@@ -107,6 +107,11 @@ def api_warnings(view: ClusterView) -> Iterator[str]:
         )
 
 
+def is_put_off(view: ClusterView) -> bool:
+    """Return True if an update of hosts could not begin now for lack of its approval or of a window. That may last for weeks."""
+    return bool(missing_approval(view, "") or unapproved_removals(view, "") or closed_window(view, ""))
+
+
 def awaited_by_network(view: ClusterView, image: ImageInfo, phase: str) -> Problem | None:
     """Return the missing approval, or else the closed window, that this application waits for as an update of the pod network."""
     if not is_network_update(view, image):

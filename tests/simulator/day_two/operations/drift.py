@@ -16,22 +16,26 @@ from simulator.model.machine import MANIFESTS, Machine
 TIME_FOR_A_REPAIR = 300.0
 
 
-class _Damage(NamedTuple):
+class Damage(NamedTuple):
+    """A fault that SealCluster repairs."""
+
     what: str
     cause: Callable[[], object]
     lasts: Callable[[], bool]
     repair_reads: tuple[str, ...] = ()
 
 
-def _damages(machine: Machine, now: float) -> Iterator[_Damage]:
-    def lost_file(path: str, *reads: str) -> _Damage:
-        return _Damage(f"has lost {path}", partial(machine.files.remove, path), lambda: not machine.files.exists(path), reads)
+def damages(machine: Machine, now: float) -> Iterator[Damage]:
+    """Yield what a playbook can break on this machine."""
 
-    def stopped(unit: str) -> _Damage:
-        return _Damage(f"has a stopped {unit}", partial(machine.units.stop, unit, now), lambda: not machine.units.active(unit))
+    def lost_file(path: str, *reads: str) -> Damage:
+        return Damage(f"has lost {path}", partial(machine.files.remove, path), lambda: not machine.files.exists(path), reads)
 
-    yield _Damage("has a new /etc/hosts", machine.reset_hosts, lambda: etc_hosts.block(machine.hosts_text) is None)
-    yield _Damage("has ip_forward=0", partial(setattr, machine, "forwarding", 0), lambda: not machine.forwarding)
+    def stopped(unit: str) -> Damage:
+        return Damage(f"has a stopped {unit}", partial(machine.units.stop, unit, now), lambda: not machine.units.active(unit))
+
+    yield Damage("has a new /etc/hosts", machine.reset_hosts, lambda: etc_hosts.block(machine.hosts_text) is None)
+    yield Damage("has ip_forward=0", partial(setattr, machine, "forwarding", 0), lambda: not machine.forwarding)
     yield stopped("kubelet")
     yield lost_file("/usr/bin/kubectl")
     yield lost_file(f"{FOLDER}/docker.io/hosts.toml", "registry login", "images")
@@ -47,10 +51,10 @@ async def run_playbook(admin: Administrator) -> None:
         return
     era = machine.era
 
-    def lasts(damage: _Damage) -> bool:
+    def lasts(damage: Damage) -> bool:
         return machine.era == era and admin.entry(name) is not None and damage.lasts()
 
-    for damage in _damages(machine, admin.model.now()):
+    for damage in damages(machine, admin.model.now()):
         if admin.rng.random() < 0.5 or damage.lasts():
             continue
         admin.model.note(f"{name} {damage.what}")
