@@ -72,8 +72,9 @@ async def _upgrade(sim: Simulation, seed: int, after: SealClusterSpec, plan: lis
     before, watcher = sim.desired.spec, upgrades.Watcher(sim)
     others = [asyncio.create_task(task) for task in (watcher.run(), upgrades.do_as_asked(sim), upgrades.block_drains(sim, seed))]
     try:
+        upgrades.use_removed_api(sim, seed)
         sim.submit(after)
-        faults, _ = await asyncio.gather(inject(sim, plan), upgrades.change_of_mind(sim, seed, before))
+        faults, *_ = await asyncio.gather(inject(sim, plan), upgrades.change_of_mind(sim, seed, before), upgrades.refuse_pods(sim, seed))
         counts.update(faults)
         await settle(sim)
     finally:

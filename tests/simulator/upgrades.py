@@ -13,7 +13,7 @@ from sealcluster.api.conditions import ConditionType
 from sealcluster.core.images.resolved import version_numbers
 from sealcluster.core.journal_steps import INIT_SCRIPT, ROOTFS_FILES_JOB
 from sealcluster.rules.registry.distribute_registry import REGISTRY_JOB
-from simulator import invariants, specs
+from simulator import invariants, proofs, specs
 from simulator.model.applications import Applications
 from simulator.model.control_plane import api_server_version, kubelet_version
 from simulator.model.images import FAR, NEWER
@@ -79,6 +79,25 @@ async def block_drains(sim: Simulation, seed: int) -> None:
     kube.blocked_evictions[name] = "pod default/db-0: disruption budget db needs 1 healthy pod"
     await asyncio.sleep(rng.uniform(0, 900))
     kube.blocked_evictions.pop(name)
+
+
+async def refuse_pods(sim: Simulation, seed: int) -> None:
+    """In some scenarios, an admission webhook is dead for a while."""
+    rng = random.Random(f"webhook/{seed}")
+    kube = sim.model.kube_of(sim.state_id())
+    if kube is None or rng.random() < 0.7:
+        return
+    await asyncio.sleep(rng.uniform(0, 300))
+    kube.pod_refusal = proofs.DEAD_WEBHOOK
+    await asyncio.sleep(rng.uniform(0, 600))
+    kube.pod_refusal = ""
+
+
+def use_removed_api(sim: Simulation, seed: int) -> None:
+    """In some scenarios, a client calls an API that the upgrade removes."""
+    kube = sim.model.kube_of(sim.state_id())
+    if kube is not None and random.Random(f"client/{seed}").random() < 0.25:
+        proofs.use_doomed_api(kube)
 
 
 async def do_as_asked(sim: Simulation) -> None:

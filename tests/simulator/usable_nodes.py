@@ -27,6 +27,8 @@ class UsableNodes:
         """The fewest hosts in any spec since the cluster was last Ready."""
         self._successors: dict[str, set[str]] = {}
         """By dropped host: the hosts that the same edit has added on other machines."""
+        self._in_work: set[str] = set()
+        """The hosts whose drain for an update, a maintenance or a repair is on record."""
         self._hosts = WorkingHosts(model)
         model.ledger.on_cordon = self._judge
 
@@ -37,6 +39,7 @@ class UsableNodes:
         if kube is None:
             return
         self._hosts.report(report, kube)
+        self._in_work = {host.name for host in report.view.hosts.values() if host.treatment.cordoned or (host.entry and host.entry.drained)}
         if report.ready:
             self._judge_ready(report, kube)
             self._ready_at, self._size, self._successors = self._model.now(), len(kube.nodes), {}
@@ -103,7 +106,9 @@ class UsableNodes:
         return (node.ready or has_just_failed) and not node.cordoned and not self._fails(node)
 
     def _fails(self, node: ModelNode) -> bool:
-        """Return True if no new pod would work on a Node that we have not cordoned, and SealCluster has had the time to find that."""
+        """Return True if no new pod would work on a Node, and SealCluster has had the time to find that or keeps it cordoned for that."""
+        if node.cordoned and node.is_drained and node.name not in self._in_work:
+            return self._hosts.has_just_failed(node.name)
         return not node.cordoned and self._hosts.is_known_to_fail(node.name)
 
 

@@ -469,9 +469,14 @@ async def test_a_dead_webhook_refuses_the_test_pod_and_a_policy_does_not(workloa
     assert await workload.pod_refusal() == ""
     assert [pod async for pod in client.pages(PODS, "default", labels="app=sealcluster-test")] == []
     async with AsyncExitStack() as cleanup:
+        on_node = {"nodeName": "unadmitted", "containers": [{"name": "shop", "image": "shop:1"}]}
+        await client.create(PODS, {"metadata": {"name": "stranded"}, "spec": on_node}, "default")
+        cleanup.push_async_callback(client.delete, PODS, "stranded", "default", at_once=True)
         await client.create(quotas, {"metadata": {"name": "none"}, "spec": {"hard": {"pods": "0"}}}, "default")
         cleanup.push_async_callback(client.delete, quotas, "none", "default")
         assert await workload.pod_refusal() == ""
         await client.create(hooks, {"metadata": {"name": "dead"}, "webhooks": [hook]})
         cleanup.push_async_callback(client.delete, hooks, "dead")
         await eventually(names_the_webhook, "the refusal")
+        assert await workload.evict_pods("unadmitted", force=True) == (1, ""), "nothing but SealCluster holds the drain back"
+        assert (await client.get(PODS, "stranded", "default"))["metadata"].get("deletionTimestamp")

@@ -11,7 +11,7 @@ from sealcluster.status.report import Report
 from simulator import add_ons, etcd_damage, lost_data
 from simulator.day_two.administrator import Administrator
 from simulator.day_two.lasting import Fault, has_reason, names_host, network_names
-from simulator.day_two.operations import updates
+from simulator.day_two.operations import hosts, updates
 from simulator.model import containerd, lost_nodes
 from simulator.model.images import FLANNEL
 from simulator.model.machine import Machine
@@ -85,6 +85,17 @@ async def cut_link(admin: Administrator) -> None:
     sign = names_host(name)
     admin.faults.append(Fault(f"{name} is cut off", sign, lambda: cut.discard(name), prevents_ready=lambda: admin.is_in_service(name)))
     await admin.wait(admin.rng.choice((5, 90)))
+
+
+async def cut_off_at_gate(admin: Administrator) -> None:
+    """Ask for a task, and cut the workers off from the control plane for three minutes. They run on, and their storage is degraded."""
+    await updates.run_task(admin)
+    await admin.wait(admin.rng.choice((0, 60, 150)))
+    workers = [host["name"] for host in admin.hosts if "control-plane" not in host["roles"]]
+    links = {frozenset((worker, machine.name)) for worker in workers for machine in admin.control_plane()}
+    admin.model.network.partitions.update(links)
+    await admin.wait(180)
+    admin.model.network.partitions.difference_update(links)
 
 
 async def stop_jump_host(admin: Administrator) -> None:
@@ -283,6 +294,13 @@ async def break_in_update(admin: Administrator) -> None:
     name = admin.any_host()
     await updates.upgrade(admin)
     await _break_pods_once(admin, admin.model.machine(name), lambda: name in admin.kube.nodes and admin.kube.nodes[name].cordoned)
+
+
+async def break_in_maintenance(admin: Administrator) -> None:
+    """Put a host into maintenance, and let pods stop working on it there."""
+    await hosts.maintenance(admin)
+    if name := next((host["name"] for host in admin.hosts if host["maintenance"]), ""):
+        await _break_pods_once(admin, admin.model.machine(name), lambda: name in admin.kube.nodes and admin.kube.nodes[name].is_drained)
 
 
 async def break_in_reboot(admin: Administrator) -> None:
