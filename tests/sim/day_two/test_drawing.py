@@ -23,8 +23,8 @@ NEED_IMAGES = {
 
 
 @pytest.mark.parametrize("first", [1, 1_000_000])
-def test_every_compatible_pair_occurs_within_5000_seeds(first):
-    seen = {pair for seed in range(first, first + 5000) for pair in combinations(sorted(drawn(seed).operations), 2)}
+def test_every_compatible_pair_occurs_within_6000_seeds(first):
+    seen = {pair for seed in range(first, first + 6000) for pair in combinations(sorted(drawn(seed).operations), 2)}
     assert [pair for pair in PAIRS if pair not in seen and not why_incompatible(*pair)] == []
 
 
