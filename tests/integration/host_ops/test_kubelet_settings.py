@@ -123,6 +123,16 @@ async def test_the_former_settings_outlast_an_interrupted_change(host):
     assert host.file(CONFIG).read_text() == FORMER
 
 
+@pytest.mark.parametrize(("written", "is_undone"), [("refused", True), ("maxPods: 8", False)])
+async def test_a_repeated_upgrade_begins_with_the_former_settings_if_the_kubelet_crashes_with_those_it_wrote(host, written, is_undone):
+    host.file("/power-cut").touch()
+    upgrade = KubeadmUpgrade(ROOT, "v1.35.2", "w1", settings_follow=True)
+    assert (await do(host, upgrade)).rc == 1
+    host.file(CONFIG).write_text(written)
+    assert (await do(host, upgrade)).rc == 1
+    assert host.file(CONFIG).read_text() == (FORMER if is_undone else written)
+
+
 async def test_an_interrupted_change_is_undone_without_new_settings(host):
     host.file("/power-cut").touch()
     assert (await do(host, KubeadmConfigure(ROOT, "w1", kubelet=BAD))).rc == 1

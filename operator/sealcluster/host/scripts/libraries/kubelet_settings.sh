@@ -15,13 +15,13 @@ keep_kubelet_settings() {
 		fail "keeping the kubelet's settings failed: $(disk_usage "$S")"
 }
 
-# A power cut may have left settings with which the kubelet does not start.
+# A power cut may have left settings with which the kubelet does not start. Those that an upgrade has written stay unless it crashes with them.
 undo_interrupted_kubelet_change() {
-	if [ -e "$former_kubelet/states" ] && ! cmp -s "$former_kubelet/config.yaml" "$kubelet_config"; then
-		put_former_kubelet_config
-		systemctl restart kubelet.service
-		[ ! -e "$R/etc/kubernetes/manifests/kube-apiserver.yaml" ] || : >"$S/restarting"
-	fi
+	[ -d "$former_kubelet" ] && ! cmp -s "$former_kubelet/config.yaml" "$kubelet_config" || return 0
+	[ -e "$former_kubelet/states" ] || [ "$(systemctl show -p NRestarts --value kubelet.service)" -gt 0 ] 2>/dev/null || return 0
+	put_former_kubelet_config
+	systemctl restart kubelet.service
+	[ ! -e "$R/etc/kubernetes/manifests/kube-apiserver.yaml" ] || : >"$S/restarting"
 }
 
 # begin_kubelet_change <files of the CPU and memory managers>
@@ -43,6 +43,7 @@ keep_stored_kubelet_settings() {
 
 # The CPU and memory managers refuse a file from another policy. A running kubelet would write it again.
 delete_manager_states() {
+	[ -e "$former_kubelet/states" ] || return 0
 	read -r outdated_states <"$former_kubelet/states"
 	[ -n "$outdated_states" ] || return 0
 	systemctl stop kubelet.service

@@ -18,6 +18,7 @@ keep_previous() {
 	find "$S/manifests" -maxdepth 1 -name 'v*' -mtime +90 -exec rm -rf {} +
 }
 require_patches
+[ -z "$settings_follow" ] || undo_interrupted_kubelet_change
 combine_patches
 # kubeadm writes the settings that the cluster stores, which may be new to this host.
 if [ -n "$settings_follow" ]; then keep_kubelet_settings; else forget_former_kubelet_settings; fi
