@@ -165,7 +165,7 @@ class ApplicationImages(Phase):
             return plan
         restoring = {action.subject for action in view.running.values() if action.type is RESTORE}
         wait = waits.for_time("its deleted objects to be restored")
-        actions = [replace(each, waiting_for=each.waiting_for or wait) if each.subject in restoring else each for each in plan.actions]
+        actions = [each.after(wait) if each.subject in restoring else each for each in plan.actions]
         starting = (each for each in plan.actions if not each.waiting_for and not (each.needs_newest_spec and view.state.ran.in_force))
         changing = {each.subject for each in (*starting, *view.running.values()) if each.type is APPLY}
         for entry in view.spec.images:
