@@ -4,7 +4,7 @@ from sealcluster.api import duration
 from sealcluster.api.conditions import Reason
 from sealcluster.core.disruption.drain_purpose import Purpose, drained_for
 from sealcluster.core.disruption.drains import Cordon, drain_of
-from sealcluster.core.errors import TerminalError, TransientError
+from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action
 from sealcluster.core.safety.activities import Activity
@@ -125,24 +125,31 @@ async def _evict(context: Context, view: ClusterView, host: HostView, action: Ac
         left, refusal = await eviction.evict(waited)
         if left == 0:
             return
-        blocker = refusal or eviction.describe()
-        if kubelet_is_down and not blocker:
+        if kubelet_is_down and not refusal and not eviction.step:
             return  # without its kubelet nobody reports that the pods have ended; what follows ends them
-        why = blocker or eviction.pods.slowest
-        detail = f": {why}" if why else ""
         if eviction.step and not refusal and not is_repeated:
             limit = DRAIN_ROUND + REPLICA_PATIENCE
-        if waited >= limit or (waited >= DRAIN_ROUND and eviction.others_fail):
-            break
-        context.progress(f"draining: {left} pods left{detail}")
+        if waited >= (DRAIN_ROUND if eviction.others_fail else limit):
+            raise _blocked(view, action, eviction, left, refusal)
+        context.progress(f"draining: {left} pods left{_cause(eviction, refusal)}")
         await context.clock.sleep(DRAIN_POLL)
         waited += DRAIN_POLL
-    keeps_failing = is_repeated and eviction.others_fail
+
+
+def _blocked(view: ClusterView, action: Action, eviction: CarefulEviction, left: int, refusal: str) -> SealError:
+    """Return the error of a round that has left pods."""
+    keeps_failing = action.key in view.failures and eviction.others_fail
     is_overdue = _has_timed_out(view, action) and (bool(refusal) or not eviction.others_are_new)
     error = TerminalError if keeps_failing or is_overdue else TransientError
     remedy = eviction.remedy() if error is TerminalError and not refusal else ""
-    text = f"draining {host.name}: {left} pods are left{detail}"
-    raise error(text, reason=Reason.DRAIN_BLOCKED, host=host.name, step=eviction.step or "drain", remedy=remedy)
+    text = f"draining {eviction.host.name}: {left} pods are left{_cause(eviction, refusal)}"
+    return error(text, reason=Reason.DRAIN_BLOCKED, host=eviction.host.name, step=eviction.step or "drain", remedy=remedy)
+
+
+def _cause(eviction: CarefulEviction, refusal: str) -> str:
+    """Return what keeps pods on the Node, as the end of a sentence; empty if nothing is known."""
+    why = refusal or eviction.describe() or eviction.pods.slowest
+    return f": {why}" if why else ""
 
 
 def _has_timed_out(view: ClusterView, action: Action) -> bool:
