@@ -29,6 +29,7 @@ from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.ports import Progress, Records
 from sealcluster.core.registry.kept_images import Supplied
 from sealcluster.core.requests import with_approval
+from sealcluster.core.rollout.running_spec import as_running_spec
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import WaitCause, cause_of
@@ -59,7 +60,6 @@ from sealcluster.phases.pull_images import pull_action
 from sealcluster.rules.disruption.health_gates import hosts_out_of_order
 from sealcluster.rules.etcd.backup_copies import DIRECTORY, usable_copies
 from sealcluster.rules.etcd.backup_places import COPY
-from sealcluster.rules.records.running_spec import as_running_spec
 from sealcluster.rules.removal.host_removal import acknowledgements, out_of_reach
 from sealcluster.rules.removal.removal_approval import with_approval_spent
 from sealcluster.rules.rollout.last_replicas import awaits_replicas

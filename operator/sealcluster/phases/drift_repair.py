@@ -30,6 +30,7 @@ from sealcluster.core.ops import (
 from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST, MANIFESTS
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.repair.symptoms import KUBELET
+from sealcluster.core.rollout.running_spec import as_running_spec
 from sealcluster.core.safety.permits import UPKEEP
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
@@ -39,7 +40,6 @@ from sealcluster.rules.etcd.restore import left_stopped
 from sealcluster.rules.etcd.restore_checks import remedy_for_unknown_restore
 from sealcluster.rules.hosts.rootfs_files import files_digest
 from sealcluster.rules.kubeadm.kubeadm_inputs import cluster_inputs, node_inputs
-from sealcluster.rules.records.running_spec import as_running_spec
 from sealcluster.rules.repair.drift_repair import (
     CONTROL_PLANE_MANIFESTS,
     COPIES,

@@ -7,4 +7,5 @@ A joined host is *outdated* if it runs other images or files than the spec asks 
 - How are the binaries of the next version asked about flags, and what do their answers mean? `flag_check.py`
 - Are the workloads that a drain has moved as available as before? `applications.py`
 - Which pod must a drain leave running, because it is the last working one of its workload? `last_replicas.py`
+- Which spec does the cluster run while its update waits? `running_spec.py`
 """

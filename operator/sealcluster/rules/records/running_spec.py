@@ -74,13 +74,6 @@ def caught_up(view: ClusterView) -> bool:
     return view.state.version == view.version
 
 
-def as_running_spec(spec: SealClusterSpec, state: StateRecord) -> SealClusterSpec:
-    """Return the spec with the images and settings from before an update that the control plane has not finished."""
-    if not state.ran.spec:
-        return spec
-    return SealClusterSpec.model_validate({**spec.dump(), **state.ran.spec})
-
-
 def spec_of_snapshot(view: ClusterView, version: str) -> dict[str, Any]:
     """Return the spec, as in YAML, with which a control plane can be built from a snapshot of this version."""
     spec = view.spec.dump()

@@ -10,6 +10,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import File
 from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST
 from sealcluster.core.reuse import reusable
+from sealcluster.core.rollout.running_spec import as_running_spec
 from sealcluster.core.safety.permits import UPKEEP
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption.disruption import is_stopping
@@ -20,7 +21,6 @@ from sealcluster.rules.keys.encryption import encryption_files_to_rewrite
 from sealcluster.rules.kubeadm.kubeadm_inputs import has_addon
 from sealcluster.rules.names import digest_of, running_job
 from sealcluster.rules.network.hosts_file import HOSTS_JOB, entries_known, hosts_block, hosts_entries, hosts_file_written
-from sealcluster.rules.records.running_spec import as_running_spec
 from sealcluster.rules.registry.distribute_registry import REGISTRY_JOB
 from sealcluster.rules.registry.registry_tls import ACCESS_JOB, was_given
 from sealcluster.rules.repair.foreign_files import obstacle_to_start
