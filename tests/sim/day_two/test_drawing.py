@@ -12,6 +12,7 @@ from simulator.day_two.table import OPERATIONS
 
 PAIRS = list(combinations(sorted(OPERATIONS), 2))
 NEED_IMAGES = {
+    *("missing-proof", "cut-off-at-gate"),
     *("moved-disk", "replaced-disk", "wrong-disk", "applications", "incompatible-application", "harmful-script"),
     *("rebooting-script", "broken-join", "broken-update", "broken-reboot", "lost-control-plane", "waiting-update"),
     *("proxy-setting", "missing-text", "custom-ca", "registry-tls", "plain-registry", "host-script", "faulty-drop-in"),

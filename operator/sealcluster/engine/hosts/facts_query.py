@@ -102,13 +102,17 @@ def _is_pod_test_due(known: Knowledge, host: HostView, *, has_network: bool) -> 
     age = monotonic() - seen.pod_tested_at
     has_failed = seen.facts is not None and bool(seen.facts.pod_failure or seen.facts.pod_network_failure)
     node = known.cluster.nodes.get(host.name)
-    awaits_removal = host.leaving and host.entry is not None and not host.entry.has_begun_to_leave and not drained_for(host.entry)
-    may_be_uncordoned = awaits_removal and seen.untested and node is not None and node.unschedulable
+    may_be_uncordoned = _awaits_removal(host) and seen.untested and node is not None and node.unschedulable
     if has_failed or may_be_uncordoned or known.state.is_treated(host.name):
         return age >= POD_RETEST
     lacks_api = host.was_control_plane and known.api_observed and not known.cluster.reachable
     has_stopped_working = (lacks_api or (node is not None and not node.ready)) and not known.network.changing
     return age >= POD_TEST and (has_network or has_stopped_working) and not host.activities
+
+
+def _awaits_removal(host: HostView) -> bool:
+    """Return True for a leaving host that may take pods until its turn."""
+    return host.leaving and host.entry is not None and not host.entry.has_begun_to_leave and not drained_for(host.entry)
 
 
 def _key_files(known: Knowledge) -> tuple[str, ...]:

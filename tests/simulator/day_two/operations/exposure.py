@@ -6,8 +6,13 @@ from sealcluster.api.conditions import ConditionType
 from sealcluster.status.report import Report
 from simulator.day_two.administrator import Administrator
 from simulator.day_two.lasting import Fault
-from simulator.day_two.operations import hosts, updates
+from simulator.day_two.operations import faults, hosts, updates
 from simulator.proofs import DEAD_WEBHOOK, use_doomed_api
+
+
+async def withhold_proof(admin: Administrator) -> None:
+    """Begin planned work whose drain, upgrade or uncordon has to wait."""
+    await admin.rng.choice((kill_webhook, upgrade_past_used_api, faults.break_in_maintenance))(admin)
 
 
 async def kill_webhook(admin: Administrator) -> None:
