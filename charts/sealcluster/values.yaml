@@ -76,12 +76,12 @@ selfManaged:
   listenPort: 10280
 
 contentStore:
-  # Maximum size of the store for unpacked cluster images. The oldest content is removed first. Keep the limit below the size of the volume.
+  # Maximum size of the store for unpacked cluster images. The oldest content is removed first. Backups may take a quarter more, so keep the limit at 80% of the volume or below.
   limit: 40Gi
   # Size limit of the ephemeral volume.
   ephemeralSize: 50Gi
   persistence:
-    # Keep the store in a PersistentVolumeClaim, so that a new pod does not download the images again. The store is only a cache.
+    # Keep the store in a PersistentVolumeClaim, so that a new pod does not download the images again, and has the backups of clusters with a single host.
     enabled: false
     # Name of an existing PVC. Empty: the chart creates one.
     existingClaim: ""

@@ -25,7 +25,7 @@ from sealcluster.kube.client import KubeClient
 from sealcluster.kube.resources import SEALCLUSTERS
 from sealcluster.kube.transport import Transport
 from sealcluster.wiring import SystemClock, bootstrap_token
-from simulator.fake_store import FakeStore
+from simulator.fake_store import FakeFolder, FakeStore
 from simulator.model.certs import ModelCerts
 from simulator.model.images import ModelImages
 from simulator.model.timing import Timing
@@ -41,6 +41,9 @@ class BenchAdapters:
         self._images = ModelImages(Timing(1, 0.0))
         self._certs = ModelCerts(Timing(1, 0.0))
         self._workloads = scale_hosts.WireWorkloads(scale_hosts.Wire(wire))
+
+    def backup_folder(self, namespace: str, name: str) -> FakeFolder:
+        return FakeFolder()
 
     def traffic(self) -> Mapping[str, int]:
         return {}

@@ -13,9 +13,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from sealcluster.backup.copies import AllBackups
+from sealcluster.backup.folder import SharedBackupFolder
 from sealcluster.bmc.redfish import RedfishBmcs
 from sealcluster.core.errors import invalid_spec
-from sealcluster.core.ports import PKI, ApiServer, CertificatePolicy, Management
+from sealcluster.core.ports import PKI, ApiServer, BackupFolder, CertificatePolicy, Management
 from sealcluster.engine import Ports
 from sealcluster.host.adapter import SshHosts
 from sealcluster.images.mirror import secrets_of_settings
@@ -87,6 +88,10 @@ class Adapters:
             secrets_of_settings=secrets_of_settings(self.settings.mirror, self.settings.proxy),
             boot_id=_own_boot_id(),
         )
+
+    def backup_folder(self, namespace: str, name: str) -> BackupFolder:
+        """An operator's place for the backups of one cluster. All of them may take a quarter of the store's limit, beside the images."""
+        return SharedBackupFolder(self.settings.store / "backups", namespace, name, self.settings.store_limit // 4)
 
     def traffic(self) -> Mapping[str, int]:
         """SSH connections and commands so far."""

@@ -350,10 +350,10 @@ def registry_addresses(machine: Machine) -> list[str]:
     return machine.exec("awk '$2 == \"sealos.hub\" { print $1 }' /etc/hosts").stdout.decode().split()
 
 
-def journal(machine: Machine) -> list[tuple[str, str]]:
-    """Returns (state, step) of each line of a machine's journal."""
+def journal(machine: Machine, *, safeguards: bool = False) -> list[tuple[str, str]]:
+    """Returns (state, step) of each line of a machine's journal. The step that renews its timer follows every change, so it is only there on request."""
     lines = machine.exec("cat /var/lib/sealcluster/journal", check=False).stdout.decode().splitlines()
-    return [(words[2], words[3]) for words in (line.split() for line in lines) if len(words) == 8]
+    return [(words[2], words[3]) for words in map(str.split, lines) if len(words) == 8 and (safeguards or words[3] != "safeguards")]
 
 
 def wait_for_copies(machines: Mapping[str, Machine], masters: Sequence[str]) -> None:

@@ -8,6 +8,8 @@ from functools import partial
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.phases.backups import backups_finished
+from sealcluster.rules.etcd.safeguards import hosts_needing_safeguards
+from sealcluster.rules.names import SAFEGUARDS_JOB
 from sealcluster.status.report import Report
 from sim import shared_starts
 from simulator import clock, invariants, specs
@@ -78,17 +80,19 @@ class CheckedSimulation(Simulation):
 
     async def assert_new_operator_is_idle(self) -> None:
         """Replace the operator, and check that the new one starts no step on any machine."""
+        if self.last.view.by_operator and hosts_needing_safeguards(self.last.view):
+            await self.until(lambda report: not hosts_needing_safeguards(report.view))
         self.work()
         await self.operators[-1].kill()
         self.start()
         await self.settled()
-        assert self.work() == {}, "a new operator has nothing to do"
+        assert self.work(safeguards=True) == {}, "a new operator has nothing to do"
 
-    def work(self) -> dict[str, list[str]]:
-        """Steps started since the last call, by machine."""
+    def work(self, *, safeguards: bool = False) -> dict[str, list[str]]:
+        """Steps started since the last call, by machine. The one that renews the timers follows every change, so it is only there on request."""
         found = defaultdict(list)
         for key, count in self.model.ledger.starts.items():
-            if count > self._seen.get(key, 0):
+            if count > self._seen.get(key, 0) and (safeguards or key[1] != SAFEGUARDS_JOB):
                 found[key[0].partition("/")[0]].append(key[1])
         self._seen = dict(self.model.ledger.starts)
         return dict(found)

@@ -13,7 +13,7 @@ from pathlib import Path
 import pyrage
 
 from sealcluster.api.conditions import Reason
-from sealcluster.backup import archive, copies
+from sealcluster.backup import archive, copies, host_copies
 from sealcluster.core.errors import TransientError
 from sealcluster.core.etcd import backup_content
 from sealcluster.core.facts import Backup, Snapshot
@@ -92,6 +92,8 @@ class FakeStore:
     async def unseal(self, blocks: AsyncIterator[bytes], pki: PKI, name: str, database: Path | None) -> Opened:
         """Decrypt and verify a copy."""
         content = b"".join([block async for block in blocks])
+        if content.startswith(host_copies.MARK):
+            return copies.open_copy(iter([content]), pki, name, database)
         try:
             opened = archive.read_tar(io.BytesIO(pyrage.decrypt(content, copies.own_identities(pki))), database)
         except (pyrage.DecryptError, OSError, tarfile.TarError, ValueError) as error:
@@ -131,13 +133,18 @@ class FakeFolder:
 
 def packed(members: Mapping[str, bytes], recipient: pyrage.x25519.Recipient) -> bytes:
     """Return the encrypted tar file with these members."""
+    return pyrage.encrypt(tar_with(members), [recipient])
+
+
+def tar_with(members: Mapping[str, bytes]) -> bytes:
+    """Return the tar file with these members."""
     plain = io.BytesIO()
     with tarfile.open(fileobj=plain, mode="w", format=tarfile.GNU_FORMAT) as tar:
         for name, data in members.items():
             info = tarfile.TarInfo(name)
             info.size = len(data)
             tar.addfile(info, io.BytesIO(data))
-    return pyrage.encrypt(plain.getvalue(), [recipient])
+    return plain.getvalue()
 
 
 def copies_in(files: Mapping[str, tuple[bytes, float]]) -> tuple[Backup, ...]:

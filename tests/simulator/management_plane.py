@@ -16,6 +16,7 @@ from sealcluster.api import APPROVE_REMOVAL_ANNOTATION, SealClusterSpec
 from sealcluster.core.state import StateRecord
 from sealcluster.kube import secret_data
 from sealcluster.kube.records import unpack_state
+from sealcluster.rules.names import SAFEGUARDS_JOB
 from sealcluster.status.conditions import timestamp
 from simulator import invariants
 from simulator.clock import VirtualClock
@@ -174,6 +175,10 @@ class Plane:
             and (body.get("status") or {}).get("observedGeneration") == body["metadata"]["generation"]
             and condition(body, "Ready")[0] == "True"
         )
+
+    def jobs(self) -> dict[tuple[str, str, str, int], int]:
+        """How often each job has started. The one that renews the timers follows every change, and is left out."""
+        return {key: count for key, count in self.model.ledger.starts.items() if key[1] != SAFEGUARDS_JOB}
 
     def secrets(self) -> list[str]:
         """Names of the operator's Secrets."""

@@ -9,20 +9,21 @@ import json
 import random
 from collections import defaultdict
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, cast
 
 from sealcluster.controller.manager import Manager
 from sealcluster.core.errors import SealError
-from sealcluster.core.ports import Management
+from sealcluster.core.ports import BackupFolder, Management
 from sealcluster.engine.ports import Ports
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.errors import ApiResponse
 from sealcluster.kube.resources import SEALCLUSTERS
 from simulator.clock import OWNER, VirtualClock
-from simulator.effects import CountedBackups, CountedBmcs, CountedHosts, CountedWorkloads, Effects
+from simulator.effects import CountedBackups, CountedBmcs, CountedFolder, CountedHosts, CountedWorkloads, Effects
 from simulator.endless_waits import INTERVAL, WaitChecks
 from simulator.fake_api.errors import StatusError
+from simulator.fake_store import FakeFolder
 from simulator.model.host import ModelHosts
 
 if TYPE_CHECKING:
@@ -57,6 +58,7 @@ class ModelAdapters:
     clock: VirtualClock
     rng: random.Random
     closed: bool = False
+    folders: dict[tuple[str, str], FakeFolder] = field(default_factory=dict)
 
     def ports(self, management: Management) -> Ports:
         """The ports of one cluster. Writes to its records are counted at the API server."""
@@ -74,6 +76,10 @@ class ModelAdapters:
             token=lambda: f"{rng.getrandbits(24):06x}.{rng.getrandbits(64):016x}",
             new_id=lambda: f"{rng.getrandbits(64):016x}",
         )
+
+    def backup_folder(self, namespace: str, name: str) -> BackupFolder:
+        """The cluster's place in the store. It ends with the process, like the chart's ephemeral volume."""
+        return CountedFolder(self.folders.setdefault((namespace, name), FakeFolder()), self.effects)
 
     def traffic(self) -> Mapping[str, int]:
         """No SSH is used here."""

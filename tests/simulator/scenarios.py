@@ -25,6 +25,7 @@ from sealcluster.phases.distribute_registry import DistributeRegistry, copying
 from sealcluster.phases.etcd_snapshots import request_served
 from sealcluster.phases.keep_images import storing_images
 from sealcluster.phases.prune_registry import pruning
+from sealcluster.rules.etcd.safeguards import hosts_needing_safeguards
 from sealcluster.rules.etcd.snapshots import REQUESTED_JOB
 from sealcluster.rules.hosts.missing_data import needs_markers
 from sealcluster.status.report import Report
@@ -306,7 +307,8 @@ async def expect_no_changes(sim: Simulation, outcome: Outcome) -> None:
     def is_finished(report: Report) -> bool:
         awaits_markers = any(needs_markers(report.view, host) for host in report.view.desired_hosts)
         retries_copy = any(failure.problem.phase == DistributeRegistry.name for failure in report.view.failures.values())
-        return not tends_registry(report) and not retries_copy and not awaits_markers and backups_finished(report.view)
+        is_safe = backups_finished(report.view) and not (report.view.by_operator and hosts_needing_safeguards(report.view))
+        return not tends_registry(report) and not retries_copy and not awaits_markers and is_safe
 
     def in_charge() -> Operator:
         return (sim.alive or sim.operators)[-1]  # of two operators, the older one may have fenced the newer one

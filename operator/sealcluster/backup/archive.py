@@ -213,30 +213,38 @@ def _blocks_of(path: Path) -> Generator[bytes, None, None]:
             yield block
 
 
-async def open_stream(blocks: AsyncIterator[bytes], identities: Sequence[pyrage.x25519.Identity], database: Path | None) -> Opened:
-    """Do the same as `open_backup` while the backup arrives. Raises BadBackup for its faults, and passes on the errors of `blocks`."""
-    loop = _Loop()
-    source = _Source(_with_short_header(iter(lambda: loop.wait(_next(blocks)), b""), LONGEST_HEADER_OF_COPY))
+def open_copy(blocks: Iterator[bytes], identities: Sequence[pyrage.x25519.Identity], database: Path | None) -> Opened:
+    """Do the same as `open_backup` for a copy in blocks. Raises BadBackup for its faults, and passes on the errors of `blocks`."""
+    source = _Source(_with_short_header(blocks, LONGEST_HEADER_OF_COPY))
 
     def explain(error: Exception) -> Exception:
         is_foreign = "No matching keys" in str(error)
         return source.error or BadBackup("it is not encrypted for the cluster's key" if is_foreign else "it is damaged or truncated")
 
-    def read() -> Opened:
-        try:
-            with _decrypted(source, identities, explain, "a copy") as plain:
-                return read_tar(plain, database)
-        except (tarfile.TarError, ValueError) as error:
-            raise BadBackup(str(error)) from error
-        except OSError as error:
-            raise TransientError(f"writing {database}: {error.strerror}", reason=Reason.BACKUP_FAILED) from error
+    try:
+        with _decrypted(source, identities, explain, "a copy") as plain:
+            return read_tar(plain, database)
+    except (tarfile.TarError, ValueError) as error:
+        raise BadBackup(str(error)) from error
 
-    work = asyncio.ensure_future(asyncio.to_thread(read))
+
+async def read_in_thread(blocks: AsyncIterator[bytes], read: Callable[[Iterator[bytes]], T]) -> T:
+    """Return what `read` makes of the blocks while they arrive."""
+    loop = _Loop()
+    work = asyncio.ensure_future(asyncio.to_thread(read, iter(lambda: loop.wait(_next(blocks)), b"")))
     try:
         return await asyncio.shield(work)
     finally:
         loop.stop()
         await asyncio.gather(work, return_exceptions=True)
+
+
+def beginning(blocks: Iterator[bytes], size: int) -> bytes:
+    """Return the next blocks as one, until there are at least `size` bytes or no more."""
+    start = b""
+    while len(start) < size and (block := next(blocks, b"")):
+        start += block
+    return start
 
 
 def has_header(start: bytes, limit: int = LONGEST_HEADER) -> bool:
@@ -246,9 +254,7 @@ def has_header(start: bytes, limit: int = LONGEST_HEADER) -> bool:
 
 def _with_short_header(blocks: Iterator[bytes], limit: int) -> Iterator[bytes]:
     """Pass the blocks on. Raises BadBackup for a long header, which age would keep in memory and parse again after each line."""
-    start = b""
-    while len(start) < limit and (block := next(blocks, b"")):
-        start += block
+    start = beginning(blocks, limit)
     if not has_header(start, limit):
         raise BadBackup("it is damaged or truncated")
     yield start
@@ -300,6 +306,11 @@ def _explained(path: Path, error: Exception) -> TerminalError:
     if error.strerror if isinstance(error, OSError) else None:
         return _refused(path, str(error), "check the file")
     return _refused(path, "it is damaged or truncated")
+
+
+def read_blocks(plain: Iterator[bytes], database: Path | None) -> Opened:
+    """Do the same as `read_tar` for a decrypted backup in blocks."""
+    return read_tar(_Source(plain), database)  # type: ignore[arg-type]  # it calls only `read`
 
 
 def read_tar(plain: IO[bytes], database: Path | None) -> Opened:

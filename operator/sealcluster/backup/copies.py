@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
 from contextlib import aclosing, asynccontextmanager
 from functools import cached_property
+from itertools import chain
 from pathlib import Path
 
 import pyrage
 
-from sealcluster.backup import archive
+from sealcluster.api.conditions import Reason
+from sealcluster.backup import archive, host_copies
 from sealcluster.backup.signatures import reason_to_distrust
 from sealcluster.backup.store import S3Backups
+from sealcluster.core.errors import TransientError
 from sealcluster.core.etcd import backup_content
 from sealcluster.core.etcd.backup_content import BadBackup
 from sealcluster.core.facts import Snapshot
@@ -43,7 +46,19 @@ class AllBackups(S3Backups):
 
     async def unseal(self, blocks: AsyncIterator[bytes], pki: PKI, name: str, database: Path | None) -> Opened:
         """Decrypt and verify a copy while it arrives."""
-        return verified(await archive.open_stream(blocks, own_identities(pki), database), pki, name)
+        return await archive.read_in_thread(blocks, lambda arriving: open_copy(arriving, pki, name, database))
+
+
+def open_copy(blocks: Iterator[bytes], pki: PKI, name: str, database: Path | None) -> Opened:
+    """Decrypt and verify a copy, whether a manager or a host's timer has made it. Raises BadBackup for its faults."""
+    start = archive.beginning(blocks, len(host_copies.MARK))
+    whole = chain([start], blocks)
+    try:
+        if start.startswith(host_copies.MARK):
+            return host_copies.open_copy(whole, pki, name, database)
+        return verified(archive.open_copy(whole, own_identities(pki), database), pki, name)
+    except OSError as error:
+        raise TransientError(f"writing {database}: {error.strerror}", reason=Reason.BACKUP_FAILED) from error
 
 
 def members_of_copy(records: Records, snapshot: Snapshot, database: Database) -> dict[str, bytes]:

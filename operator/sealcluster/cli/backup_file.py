@@ -17,7 +17,6 @@ from sealcluster.cli.hosts.targets import target_resolver
 from sealcluster.cli.inspect import observe_subject
 from sealcluster.cli.managers.base import Subject
 from sealcluster.cli.records_from_backup import snapshot_file
-from sealcluster.cli.state.private_files import sync_folder
 from sealcluster.core.errors import SealError, TerminalError, invalid_spec
 from sealcluster.core.etcd import backup_content
 from sealcluster.core.etcd.backup_content import BadBackup
@@ -26,10 +25,10 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.ports import Contents, Database, Opened
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.etcd.backup_copies import require_cluster, with_own_keys
-from sealcluster.phases.backups import records_of_backup
+from sealcluster.folders import sync_folder
 from sealcluster.pki.backup_signature import public_key, sign
 from sealcluster.rules.etcd.backup_copies import DIRECTORY, usable_copies
-from sealcluster.rules.etcd.backups import NextBackup, newest_source
+from sealcluster.rules.etcd.backups import newest_source, records_of_backup
 
 CLOCK_SLACK = 2.0
 """Seconds by which a new snapshot may seem older than its command. A host tells its time in whole seconds, and the answer takes a while."""
@@ -105,7 +104,7 @@ async def write(context: Context, subject: Subject, target: Target, began: float
     host = _source(view)
     assert host.spec is not None and host.facts is not None and view.pki is not None
     snapshot, signer = host.facts.snapshots[0], public_key(view.pki)
-    records = records_of_backup(view, NextBackup(host.name, snapshot, 0, "a person has asked for it"))
+    records = records_of_backup(view, snapshot.version)
     resolve = await target_resolver(subject.cluster, subject.records)
     with context.spinner(f"writing {target.file}"):
         async with context.environment.connect(context.common.root, subject.settings) as connections:

@@ -8,9 +8,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from sealcluster.cli.output.terminal import echo
-from sealcluster.cli.state import private_files
 from sealcluster.core.safety.masking import current_mask
 from sealcluster.core.safety.redact import escaped
+from sealcluster.folders import make_folder
 
 MAX_BYTES = 4 << 20
 """A larger log file is renamed to `<name>.1` when a command starts."""
@@ -69,7 +69,7 @@ class _PrivateFileHandler(logging.FileHandler):
 
     def _open(self):  # type: ignore[no-untyped-def]  # the base class returns a private generic type
         if not self.path.parent.is_dir():
-            private_files.make_folder(self.path.parent)
+            make_folder(self.path.parent)
         if self.path.is_file() and self.path.stat().st_size > MAX_BYTES:
             self.path.replace(self.path.with_name(self.path.name + ".1"))
         self.path.touch(mode=0o600)

@@ -15,12 +15,13 @@ from sealcluster.cli.environment import selected_namespace
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.options import ManagementOptions
 from sealcluster.cli.output.columns import columns
-from sealcluster.cli.state import cluster_lock, lost_control_plane, private_files
+from sealcluster.cli.state import cluster_lock, lost_control_plane
 from sealcluster.cli.state.records import Records
 from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.etcd.backup_content import SNAPSHOT, own_keys_digest
 from sealcluster.core.ports import Opened
 from sealcluster.core.ports import Records as BackupRecords
+from sealcluster.folders import make_folder
 from sealcluster.kube.pivot import Handover, Parcel
 from sealcluster.rules.records.running_spec import as_in_snapshot
 
@@ -37,7 +38,7 @@ def local_file(context: Context, backup: str) -> Iterator[tuple[Path, str]]:
     if not backup.startswith("s3://"):
         yield Path(backup), ""
         return
-    private_files.make_folder(context.common.root)
+    make_folder(context.common.root)
     with tempfile.TemporaryDirectory(dir=context.common.root, prefix=".backup-") as folder:
         path = Path(folder) / "backup.age"
         with context.spinner(f"downloading {backup}"):
@@ -52,7 +53,7 @@ def snapshot_file(context: Context, *, rebuild: bool) -> Iterator[Path | None]:
     if not rebuild:
         yield None
         return
-    private_files.make_folder(context.common.root)
+    make_folder(context.common.root)
     with tempfile.TemporaryDirectory(dir=context.common.root, prefix=".backup-") as folder:
         yield Path(folder) / "etcd.db"
 

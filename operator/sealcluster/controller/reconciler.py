@@ -80,6 +80,8 @@ class Reconciler:
         self._on_end = on_end
         self._on_missed_event = on_missed_event
         self._resource = Resource(client, adapters.clock, instance, body, durations, inside=inside, lease=lease)
+        if not inside:  # that store would be lost with the cluster
+            self._resource.management.backup_folder = adapters.backup_folder(self._resource.namespace, self._resource.name)
         self._supervisor = Supervisor(self._resource, adapters, pace, removal_approval)
         self._validator = Validator(self._resource, self._supervisor)
         self._deletion = Deletion(self._resource, self._supervisor, self._validator)

@@ -94,7 +94,7 @@ class Settings(BaseSettings):
     log_level: Literal["DEBUG", "INFO", "WARNING", "ERROR"] = "INFO"
     """Minimum level: ``DEBUG``, ``INFO``, ``WARNING`` or ``ERROR``."""
     store: Path = Path("/var/lib/sealcluster")
-    """Directory of the content store. It is only a cache and can be deleted."""
+    """Directory of the content store. It is a cache, but also has the backups of clusters with a single host."""
     store_limit: Annotated[int, _from_text(_bytes)] = 40 << 30
     """Maximum size of the content store in bytes, or with a unit (``40Gi``). The oldest content that no cluster needs is removed first."""
     archives: Path = Path("/var/lib/sealcluster/archives")

@@ -464,6 +464,9 @@ class HostFacts:
     backups: tuple[Backup, ...] = ()
     """The backups that it keeps for the cluster, the newest first."""
     lacks_curl: bool = False
+    lacks_openssl: bool = False
+    timer_failure: str = ""
+    """Why the last run of its timer has failed; empty if it has not."""
 
     def done(self, step: str, digest: str | None = None) -> bool:
         """True if the step's latest journal entry is ``done``, with this digest if one is given, and it was not undone since."""

@@ -163,7 +163,7 @@ class ObservedCluster:
     backups: BackupView | None = None
     """None until the store was observed, and for a cluster without one."""
     own_backups: tuple[Backup, ...] | None = None
-    """The backups in the state directory, the newest first. None for an operator, which has no such directory."""
+    """The backups in the state directory or the operator's store, the newest first. None if the manager keeps none."""
     image_use: ImageUse | None = None
     """Which container images are still in use, so that the others can be pruned. None until a registry has had something that the spec
     no longer has."""

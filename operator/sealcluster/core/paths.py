@@ -21,9 +21,9 @@ ADDRESS_FILES = ("/var/lib/sealcluster/address.sh", f"/etc/systemd/system/{ADDRE
 """Its script and its unit file."""
 
 SNAPSHOT_TIMER = "sealcluster-snapshot.timer"
-"""Takes snapshots of etcd on the control-plane hosts of a cluster that no operator manages."""
+"""While no manager runs, takes snapshots of etcd on control-plane hosts, and fetches backups on workers."""
 RECORDS_COPY = "/var/lib/sealcluster/records.json"
-"""The copy of its records on these hosts."""
+"""The copy of a cluster's records on its control-plane hosts."""
 
 PULL_UNIT = "registry-pull"
 """Service on registry hosts that only reads the registry's content, and serves it over TLS."""

@@ -285,7 +285,7 @@ class Knowledge:
             problems=self.problems,
             hold=self.hold,
             backups=self.backup_store.found,
-            own_backups=self.backup_store.in_directory,
+            own_backups=self.backup_store.own_backups(self.in_force),
             image_use=self.image_use,
             annotations=dict(self.in_force.annotations),
             managed_by=self.in_force.managed_by,

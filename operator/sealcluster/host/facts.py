@@ -172,6 +172,8 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         kubelet_flags=host_records.kubelet_flags(texts.get("kubelet-flags", "")),
         kubelet_patch=texts.get("kubelet-patch", "").strip()[:MAX_KUBELET_SETTINGS],
         lacks_curl="no-curl" in raw,
+        lacks_openssl="no-openssl" in raw,
+        timer_failure=texts.get("timer-failure", "").strip()[:MAX_LINE],
         has_protection_mark="protects-hosts" in raw,
         has_dns_patch="dns-patch" in raw,
         kubelet_capacity=texts.get("kubelet-capacity", "").strip()[:MAX_KUBELET_SETTINGS],

@@ -11,7 +11,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.core import evidence
 from sealcluster.core.errors import Rewound, SealError, StateConflict, TerminalError
 from sealcluster.core.evidence import Evidence
-from sealcluster.core.ports import Credentials, PullAuth
+from sealcluster.core.ports import BackupFolder, Credentials, PullAuth
 from sealcluster.core.state import StateRecord
 from sealcluster.kube import secret_data
 from sealcluster.kube.client import KubeClient, is_earlier
@@ -32,7 +32,8 @@ log = logging.getLogger(__name__)
 class KubeManagement(PKIStore):
     """The records of the SealCluster `namespace`/`name`. Secrets of other namespaces are never read."""
 
-    backup_folder = None
+    backup_folder: BackupFolder | None = None
+    """The operator sets it to the cluster's place in its store."""
 
     def __init__(self, client: KubeClient, namespace: str, name: str) -> None:
         super().__init__(client, namespace, name)
@@ -220,11 +221,13 @@ class KubeManagement(PKIStore):
             raise Rewound(f"reading SealCluster {self._namespace}/{self._name}: it is gone, or was restored to an earlier time")
 
     async def purge(self) -> None:
-        """Remove preflight report, evidence, kubeconfig, PKI and, last, the state record. The next purge completes an interrupted one.
+        """Remove backups, preflight report, evidence, kubeconfig, PKI and, last, the state record. The next purge completes an interrupted one.
 
         Secrets that we did not create (a CA provided by the user) only lose our finalizer.
         """
         await self.confirm_spec()
+        if self.backup_folder is not None:
+            await self.backup_folder.delete([backup.file for backup in await self.backup_folder.list()])
         for suffix in ("preflight", "evidence", "kubeconfig", COPIES, *reversed(SUFFIXES), STAGED, "state"):
             await self._remove(suffix)
 

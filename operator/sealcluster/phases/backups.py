@@ -9,22 +9,19 @@ same data, so one of them provides its own.
 from collections.abc import Iterator
 from dataclasses import replace
 
-from sealcluster.api import API_VERSION, KIND
 from sealcluster.api.conditions import Reason
 from sealcluster.core.digest import digest
 from sealcluster.core.ops import DeleteBackups, Job
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
-from sealcluster.core.ports import Records
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Executor, Phase
 from sealcluster.rules.etcd.backup_age import are_old
 from sealcluster.rules.etcd.backup_copies import DIRECTORY, keys_awaiting_copy
 from sealcluster.rules.etcd.backup_places import COPY, STORING, is_urgent, missing_copies, needless_copies, reserve_mib
-from sealcluster.rules.etcd.backups import NextBackup, next_backup, outdated_backups
+from sealcluster.rules.etcd.backups import next_backup, outdated_backups, records_of_backup
 from sealcluster.rules.etcd.snapshots import has_failed_snapshot, keys_awaiting_backup, keys_awaiting_snapshot
 from sealcluster.rules.names import BACKUPS
 from sealcluster.rules.records.generations import keys_digest
-from sealcluster.rules.records.running_spec import spec_of_snapshot
 from sealcluster.rules.safety import authorisations
 from sealcluster.rules.safety.gate import Gate
 
@@ -110,7 +107,7 @@ class StoreBackups(Phase):
         newest = next(iter(view.backups.found), None)
         if newest is not None and backup.snapshot.revision < newest.revision:  # somebody has restored etcd by hand
             await context.executor.update_state(lambda state: state.with_step_back(newest.stored))
-        await context.executor.save_backup(backup.host, backup.snapshot, records_of_backup(view, backup))
+        await context.executor.save_backup(backup.host, backup.snapshot, records_of_backup(view, backup.snapshot.version, backup.series))
         await context.executor.update_state(lambda state: replace(state, backed_up_keys=keys))
 
 
@@ -119,7 +116,8 @@ async def change_copies(executor: Executor, view: ClusterView, action: Action) -
     place = action.host
     if action.type is COPY:
         copy = missing_copies(view)[place]
-        await executor.save_copy(place, copy.host, copy.snapshot, records_of_backup(view, copy), reserve_mib(view, place))
+        records = records_of_backup(view, copy.snapshot.version, copy.series)
+        await executor.save_copy(place, copy.host, copy.snapshot, records, reserve_mib(view, place))
         return
     files = tuple(backup.file for backup in needless_copies(view)[place])
     if place == DIRECTORY:
@@ -178,18 +176,3 @@ def saving_keys(view: ClusterView) -> bool:
         return True
     due = (host for host in view.joined_control_plane if keys_awaiting_snapshot(view, host))
     return any(not has_failed_snapshot(view, host) for host in due)
-
-
-def records_of_backup(view: ClusterView, backup: NextBackup) -> Records:
-    """Return the records that go into a backup.
-
-    Its SealCluster has the spec that fits the snapshot. The state record has the accepted spec.
-    """
-    assert view.pki is not None
-    left_out = ("sealcluster.io/", "kubectl.kubernetes.io/")
-    annotations = {key: value for key, value in view.annotations.items() if not key.startswith(left_out)}
-    metadata = {"name": view.name, "labels": dict(view.labels), "annotations": annotations}
-    spec = spec_of_snapshot(view, backup.snapshot.version)
-    cluster = {"apiVersion": API_VERSION, "kind": KIND, "metadata": metadata, "spec": spec}
-    state = replace(view.state, backed_up_keys=keys_digest(view.pki))
-    return Records(cluster, state, view.pki, view.kubeconfig or "", backup.series)

@@ -1,8 +1,8 @@
 """Take snapshots of etcd. Every control-plane host takes its own, so that a dead machine costs none of the others.
 
 Ready waits for a host's first one. All others are housekeeping: they never change Ready, and begin at their time, not
-when an operator starts. Hosts take turns, because a snapshot keeps etcd's disk busy. Between commands, a timer on each
-host takes them (`rules.etcd.safeguards`).
+when an operator starts. Hosts take turns, because a snapshot keeps etcd's disk busy. While no manager runs, a timer on
+each host takes them (`rules.etcd.safeguards`).
 """
 
 from collections.abc import Collection, Iterator, Mapping
@@ -24,7 +24,7 @@ from sealcluster.rules import waits
 from sealcluster.rules.etcd.backup_places import reserve_mib
 from sealcluster.rules.etcd.data_identity import recorded_data
 from sealcluster.rules.etcd.restore import parse_request, snapshot_of
-from sealcluster.rules.etcd.safeguards import REMOVAL, hosts_needing_safeguards, must_remove_safeguards, safeguards_job
+from sealcluster.rules.etcd.safeguards import due_safeguards, hosts_needing_safeguards, safeguards_job
 from sealcluster.rules.etcd.snapshots import (
     BEFORE_UPDATE_JOB,
     KEYS_JOB,
@@ -51,11 +51,7 @@ from sealcluster.rules.requests import requested
 from sealcluster.rules.safety import authorisations
 
 TIMEOUT = 3600.0
-SET_SAFEGUARDS = ActionType("safeguards", "set the timer for snapshots and copy the records", Stops.NOTHING, permit=SNAPSHOTS)
-REMOVE_SAFEGUARDS = ActionType(
-    "remove-safeguards", "remove the timer for snapshots and the copy of the records", Stops.NOTHING, permit=SNAPSHOTS
-)
-COPY_RECORDS = ActionType("copy-records", "copy the records", Stops.NOTHING, permit=SNAPSHOTS)
+SET_SAFEGUARDS = ActionType("safeguards", "set the timer for snapshots and backups", Stops.NOTHING, permit=SNAPSHOTS)
 QUEUE = "snapshots"
 
 
@@ -72,7 +68,7 @@ class EtcdSnapshots(Phase):
     parallel_jobs = SNAPSHOT_JOBS | {SAFEGUARDS_JOB}
 
     def plan(self, view: ClusterView) -> PhasePlan:
-        """Plan the snapshots that are due, and the changes of safeguards that an operator makes.
+        """Plan the snapshots that are due, and the changes of safeguards that do not wait for the end of a command.
 
         Hosts take their snapshots one after another. A host that fails or does not answer keeps no other one waiting.
         """
@@ -88,21 +84,14 @@ class EtcdSnapshots(Phase):
         requested_of = (view.hosts[name] for name in housekeeping if open_request(view, view.hosts[name]))
         problems = [self._unhealthy_member_problem(host.name) for host in requested_of if not has_healthy_member(host)]
 
-        for host in view.joined_control_plane:
-            if must_remove_safeguards(view, host):
-                actions.append(self._safeguards_action(REMOVE_SAFEGUARDS, host, why="an operator manages the cluster"))
-            elif timer_failed(host) and not view.by_operator:
-                problems.append(self._timer_problem(view, host))
-        if view.inside:
-            hosts = hosts_needing_safeguards(view)
-            actions += [self._safeguards_action(COPY_RECORDS, host, why="they have changed") for host in hosts]
+        if not view.by_operator:
+            problems += [self._timer_problem(view, host) for host in view.joined_control_plane if timer_failed(host)]
+        actions += [self._safeguards_action(view, host, why="it must go on without a manager") for host in due_safeguards(view)]
         return PhasePlan(tuple(actions), tuple(problems))
 
     def closing(self, view: ClusterView) -> tuple[Action, ...]:
         """Plan the safeguards that a command leaves behind, because the hosts must go on by themselves after it."""
-        why = "nothing runs between commands"
-        actions = (self._safeguards_action(SET_SAFEGUARDS, host, why=why) for host in hosts_needing_safeguards(view))
-        return tuple(_with_retention(view, action) for action in actions)
+        return tuple(self._safeguards_action(view, host, why="nothing runs between commands") for host in hosts_needing_safeguards(view))
 
     def _first_snapshot(self, view: ClusterView, name: str, *, why: str) -> Action:
         """Return the action that takes a snapshot for which Ready waits. It does not wait for its turn."""
@@ -133,8 +122,11 @@ class EtcdSnapshots(Phase):
             return waits.for_step(f"the snapshot on {turn}", self.name, turn, TAKE.name)
         return None
 
-    def _safeguards_action(self, kind: ActionType, host: HostView, *, why: str) -> Action:
-        return Action(self.name, kind, host.name, why=why, job=SAFEGUARDS_JOB, parallel=QUEUE, housekeeping=True)
+    def _safeguards_action(self, view: ClusterView, host: HostView, *, why: str) -> Action:
+        action = Action(self.name, SET_SAFEGUARDS, host.name, why=why, job=SAFEGUARDS_JOB, parallel=QUEUE, housekeeping=True)
+        if host.is_control_plane:
+            return _with_retention(view, action)
+        return replace(action, authorisation=authorisations.to_prune_copies(view, host))
 
     def _timer_problem(self, view: ClusterView, host: HostView) -> Problem:
         """Return the problem of a host whose timer has failed to take a snapshot."""
@@ -155,8 +147,7 @@ class EtcdSnapshots(Phase):
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Take the snapshot and verify it, or change the host's safeguards."""
         if action.job == SAFEGUARDS_JOB:
-            job = REMOVAL if action.type is REMOVE_SAFEGUARDS else safeguards_job(view, view.hosts[action.host])
-            await context.executor.run(action.host, job, reason=Reason.SNAPSHOT_FAILED)
+            await context.executor.run(action.host, safeguards_job(view, view.hosts[action.host]), reason=Reason.SNAPSHOT_FAILED)
             return
         host = view.hosts[action.host]
         if open_request(view, host):

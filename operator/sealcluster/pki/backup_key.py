@@ -10,13 +10,17 @@ from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
 from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from sealcluster.core.ports import PKI
 from sealcluster.core.rotation.service_account_keys import private_keys
+from sealcluster.pki.keys import derived_key, key_pem
 
 _PURPOSE = b"sealcluster backup encryption key 1"
-"""Never change it: stored backups could no longer be opened."""
+_TIMER_PURPOSE = b"sealcluster backup keys of the timer 1"
+"""Never change them: stored backups could no longer be opened."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,3 +47,23 @@ def backup_keys(pki: PKI) -> tuple[BackupKey, ...]:
         derived = HKDF(hashes.SHA256(), 36, None, _PURPOSE).derive(source)
         keys.append(BackupKey(derived[32:].hex(), derived[:32], replace(pki, sa=(pki.sa[0], text))))
     return tuple(keys)
+
+
+@dataclass(frozen=True, slots=True)
+class TimerKeys:
+    """The keys with which a host's timer makes backups. They are of kinds that every openssl knows."""
+
+    passphrase: str = field(repr=False)
+    signer: ec.EllipticCurvePrivateKey = field(repr=False)
+    signer_pem: str = field(repr=False)
+    verifier_pem: str
+    """The public half of the signer. It is all that workers get."""
+
+
+@lru_cache(maxsize=1024)
+def timer_keys(key: BackupKey) -> TimerKeys:
+    """Return the timer's keys, which are derived from this one."""
+    derived = HKDF(hashes.SHA256(), 80, None, _TIMER_PURPOSE).derive(key.secret)
+    signer = derived_key(derived[32:])
+    verifier = signer.public_key().public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo)
+    return TimerKeys(derived[:32].hex(), signer, key_pem(signer).decode(), verifier.decode())

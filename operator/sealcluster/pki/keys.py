@@ -117,3 +117,9 @@ def accept_public_key(key: PublicKeyTypes, what: str) -> PublicKey:
 
 def _weak(what: str, found: str) -> TerminalError:
     return TerminalError(f"checking the key of {what}: it is {found}", reason=Reason.PKI_INVALID)
+
+
+def derived_key(secret: bytes) -> ec.EllipticCurvePrivateKey:
+    """Return the P-256 key that these 48 secret bytes stand for."""
+    curve = ec.SECP256R1()
+    return ec.derive_private_key(int.from_bytes(secret) % (curve.group_order - 1) + 1, curve)

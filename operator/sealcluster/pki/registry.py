@@ -19,6 +19,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from sealcluster.core.rotation.authorities import Pair, keys
+from sealcluster.pki.keys import derived_key
 
 _BEGIN = datetime(1970, 1, 1, tzinfo=UTC)
 _END = datetime(9999, 12, 31, 23, 59, 59, tzinfo=UTC)
@@ -68,8 +69,7 @@ def _derive(ca_key: str, purpose: str) -> bytes:
 
 
 def _private_key(ca_key: str, purpose: str) -> ec.EllipticCurvePrivateKey:
-    curve = ec.SECP256R1()
-    return ec.derive_private_key(int.from_bytes(_derive(ca_key, purpose)) % (curve.group_order - 1) + 1, curve)
+    return derived_key(_derive(ca_key, purpose))
 
 
 def _key_id(key: ec.EllipticCurvePrivateKey) -> bytes:

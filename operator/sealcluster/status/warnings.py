@@ -8,6 +8,7 @@ from sealcluster.api.status import MAX_WARNING, MAX_WARNINGS
 from sealcluster.core.images.builtin import packing_warnings
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.add_ons.state import idle_add_ons
+from sealcluster.rules.etcd.copies_by_hosts import timer_warnings
 from sealcluster.rules.etcd.versions import unsafe_etcd
 from sealcluster.rules.hosts.host_scripts import script_warnings
 from sealcluster.rules.keys.custom_cas import custom_ca_warnings
@@ -61,6 +62,7 @@ def _warnings(view: ClusterView) -> Iterator[str]:
     yield from unchecked_flags(view)
     yield from lost_claims(view)
     yield from backup_warnings(view)
+    yield from timer_warnings(view)
     yield from taint_warnings(view)
     if view.network.ignored_policy:
         yield (

@@ -60,6 +60,6 @@ def test_run_makes_three_masters_and_two_workers_and_a_second_run_does_nothing(s
     wait_for("hello to run", lambda: [p for p in cluster.pods("app=hello", "default") if p["status"]["phase"] == "Running"], 90)
     assert here.cli("status", "ha", "--state", str(here.folder / "state")).returncode == 0
 
-    started = {name: journal(machine) for name, machine in machines.items()}
+    started = {name: journal(machine, safeguards=True) for name, machine in machines.items()}
     here.cli(*words)
-    assert {name: journal(machine) for name, machine in machines.items()} == started
+    assert {name: journal(machine, safeguards=True) for name, machine in machines.items()} == started

@@ -1,4 +1,4 @@
-"""A cluster that the command line made is handed to an operator: its hosts only lose their safeguards, and the operator can work with it."""
+"""A cluster that the command line made is handed to an operator: its hosts only lose their copy of the records, and the operator can work with it."""
 
 import json
 
@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200)]
 def on_machine(site, host):
     """Every job that its journal knows, and the fencing number that it has seen."""
     machine = site.lab.machines[host]
-    return journal(machine), machine.exec("cat /var/lib/sealcluster/fence").stdout
+    return journal(machine, safeguards=True), machine.exec("cat /var/lib/sealcluster/fence").stdout
 
 
 def safeguards(machine):
@@ -36,7 +36,7 @@ def test_a_cluster_of_the_command_line_becomes_the_operators(managed):
     site.cli("pivot", name, *plane, *state)
     assert {host: on_machine(site, host) for host in before} == before
     first = site.lab.machines["m1"]
-    earlier = len(journal(first))
+    earlier = len(journal(first, safeguards=True))
     assert len(safeguards(first)) == 2
 
     here.operator.start()
@@ -44,8 +44,8 @@ def test_a_cluster_of_the_command_line_becomes_the_operators(managed):
     assert seen["status"]["nodes"]["ready"] == 2
     assert "plan" not in seen["status"]
     # The operator takes the snapshots from now on. Like every first change, that one comes with its fencing number.
-    wait_for("the removal of the safeguards", lambda: not safeguards(first), 60)
-    assert {job for _, job in journal(first)[earlier:]} == {"fence", "safeguards"}
+    wait_for("the removal of the records", lambda: len(safeguards(first)) == 1, 60)
+    assert {job for _, job in journal(first, safeguards=True)[earlier:]} == {"fence", "safeguards"}
     assert on_machine(site, "m2") == before["m2"]
     assert here.cluster(name).ready_nodes() == {"m1", "m2"}
 

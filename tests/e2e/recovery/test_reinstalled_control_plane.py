@@ -6,6 +6,7 @@ import time
 from contextlib import contextmanager
 
 import pytest
+import yaml
 
 from labkit import own_wheel
 from labkit.add_ons import STANDARD, pretend_queue
@@ -28,15 +29,22 @@ NAME, WORKER = "default", "default-w1"
 class Readme:
     """The README's cluster with a pod that has a PVC, and the installed command."""
 
-    def __init__(self, site, folder, fault, mirror, *more):
+    def __init__(self, site, folder, fault, mirror, *more, interval=""):
         self.site, self._fault = site, fault
         self.first, worker = site.lab.machines["m1"], site.lab.machines["m2"]
         self.user = SelfManaged(site, own_wheel.install(folder / "user"), {"default-m1": self.first})
         self.command, self.cluster = self.user.command, Cluster(site.kubeconfig(NAME))
         pretend_queue([self.first, worker])
-        lab = ["--user", SUDO_USER, "--config-file", str(ROOT / "hack/lab/kubeadm.yaml"), "--mirror", mirror.url, "--key", str(site.key)]
+        lab = ["--user", SUDO_USER, "--config-file", str(ROOT / "hack/lab/kubeadm.yaml"), "--mirror", mirror.url]
+        options = ["--masters", self.first.address, "--nodes", worker.address, "--with", "standard", *lab, *more]
         began = time.monotonic()
-        self.command("run", "--masters", self.first.address, "--nodes", worker.address, "--with", "standard", *lab, *more, timeout=900)
+        if interval:  # `run` has no option for it
+            document = yaml.safe_load(self.command("gen", *options).stdout)
+            document["spec"].setdefault("etcd", {})["snapshots"] = {"interval": interval}
+            (folder / "cluster.yaml").write_text(yaml.safe_dump(document))
+            self.command("apply", "-f", str(folder / "cluster.yaml"), "--mirror", mirror.url, "--key", str(site.key), timeout=900)
+        else:
+            self.command("run", *options, "--key", str(site.key), timeout=900)
         self.creation = time.monotonic() - began
         self._lines = resolve_and_write(self.cluster, WORKER, "created", seconds=180)
         self._container = self._pod()
@@ -48,6 +56,7 @@ class Readme:
     @contextmanager
     def without_control_plane(self, step, limit):
         """Reinstalls the host. Afterwards checks the time, the objects and the pod."""
+        self.first.exec("systemctl stop sealcluster-snapshot.timer sealcluster-snapshot.service")  # no backup gets the next object
         self.cluster.kubectl("create", "configmap", f"after-{step}")
         self._fault.reinstall(self.site.lab, self.first)
         pretend_queue([self.first])
@@ -113,6 +122,24 @@ def test_the_command_line_and_then_an_operator_rebuild_the_control_plane(managed
         readme = Readme(here.site, tmp_path, fault, mirror)
         the_command_line_rebuilds_past_a_damaged_copy(readme, limit)
         an_operator_rebuilds(readme, here, limit)
+
+
+def test_an_object_comes_back_that_was_written_after_the_last_command(site, fault, tmp_path, limit):
+    here, interval = site(*MACHINES, images=[]), 120
+    with mirror_for(here) as mirror:
+        readme = Readme(here, tmp_path, fault, mirror, interval=f"{interval}s")
+        readme.cluster.kubectl("create", "configmap", "before-timers")
+        written, worker = int(readme.first.exec("date +%s").stdout), here.lab.machines["m2"]
+
+        def has_later_copy():
+            names = worker.exec("ls /var/lib/sealcluster/backups", check=False).stdout.decode().split()
+            return any(int(name.split("-")[2]) > written for name in names)
+
+        wait_for("a later backup on the worker", has_later_copy, 2 * interval, every=5)
+        with readme.without_control_plane("timers", limit):
+            readme.follow_status()
+        written = int(readme.first.exec("date +%s").stdout)
+        wait_for("a backup of the new control plane", has_later_copy, 2 * interval, every=5)
 
 
 def test_a_self_managed_cluster_is_rebuilt_and_manages_itself_again(site, fault, tmp_path, limit):

@@ -74,9 +74,9 @@ def test_the_timer_takes_snapshots_and_a_host_without_a_copy_yields_its_records(
         run(here, mirror, ["m1"])
         machine.exec("rm /var/lib/sealcluster/records.json")
         shutil.rmtree(here.folder / "state/default")
-        before = journal(machine)
+        before = journal(machine, safeguards=True)
         assert follow(here, run(here, mirror, ["m1"], check=False)).returncode == 0
-        assert {step for _, step in journal(machine)[len(before) :]} - {"fence"} == {"safeguards"}
+        assert {step for _, step in journal(machine, safeguards=True)[len(before) :]} - {"fence"} == {"safeguards"}
         machine.exec("test -s /var/lib/sealcluster/records.json")
 
         assert len(snapshots(here)) == 1

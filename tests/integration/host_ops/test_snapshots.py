@@ -19,6 +19,7 @@ from sealcluster.rules.etcd.snapshots import BEFORE_UPDATE_JOB, TIMER_JOB
 from sealcluster.rules.names import SAFEGUARDS_JOB
 from sshkit.ops import do, done
 from sshkit.sandbox import small_disk, wait_for
+from sshkit.timers import TREE, offering
 
 TAKE = TakeSnapshot("v1.34.4", 2)
 CONTAINER = "5f0c"
@@ -216,6 +217,16 @@ async def test_daily_snapshots_stay_while_there_is_room_and_never_keep_a_new_one
     assert await after_tick(4, 500) == (1, [3, 2]), "the oldest makes room for the attempt"
     m1.file("/damage").unlink()
     assert await after_tick(4, 2900) == (0, [4]), "the kubelet's threshold is near"
+
+
+async def test_the_timer_lets_an_operator_go_first_until_it_has_missed_its_turn_and_offers_its_own_snapshots(m1, etcd):
+    m1.box.tool("df", "#!/bin/sh\necho disk 100000000 1 90000000 1% /\n")
+    m1.file(f"{TREE}/docker/registry/v2").mkdir(parents=True)
+    await done(m1, TAKE)
+    await done(m1, replace(offering(), schedule=replace(SCHEDULE, lead=600)))
+    for seconds, newest, blobs in ((3600, 1, 0), (4200, 2, 2), (3600, 3, 2)):
+        age(m1)
+        assert (tick(m1, seconds), (await taken(m1))[0].number, len(list(m1.file(TREE).rglob("data")))) == (0, newest, blobs)
 
 
 async def test_the_timer_rests_beside_a_job_in_a_restore_and_under_another_manager_or_owner(m1, etcd):

@@ -26,7 +26,7 @@ def condition_message(body, kind):
 
 
 def steps(plane):
-    return sum(plane.model.ledger.starts.values())
+    return sum(plane.jobs().values())
 
 
 @pytest.mark.thorough

@@ -184,9 +184,9 @@ async def restore_after_job(monkeypatch, plane, snapshot, step):
 
     monkeypatch.setattr(Executor, "run", run_and_restore)
     await asyncio.wait_for(restored.wait(), 900)
-    earlier = set(plane.model.ledger.starts)
+    earlier = set(plane.jobs())
     await asyncio.sleep(900)
-    return {key[1] for key in set(plane.model.ledger.starts) - earlier}
+    return {key[1] for key in set(plane.jobs()) - earlier}
 
 
 def test_a_repair_that_the_restore_has_withdrawn_does_not_begin_again(monkeypatch):

@@ -59,7 +59,7 @@ def test_a_restarted_operator_takes_none_at_once():
         await asyncio.sleep(15 * MINUTE)
         sim.work()
         await sim.operators[-1].kill()
-        await asyncio.sleep(60 * MINUTE)
+        await asyncio.sleep(6 * MINUTE)  # one is due, and the timers still leave it to the operator
         sim.start()
         await sim.until(lambda r: r.ready)
         await asyncio.sleep(3 * MINUTE)

@@ -11,6 +11,7 @@ from sealcluster.core.errors import TransientError
 from sealcluster.core.registry.kept_images import supplied_text
 from sealcluster.engine import Engine
 from sealcluster.phases.keep_images import KeepImages
+from sealcluster.rules.etcd.copies_by_hosts import NEEDS_MANAGER
 from sim.add_ons.common import SOON, having, simulate_with
 from sim.simulate import cluster, simulate
 from sim.updates.common import images, push, versions
@@ -201,10 +202,10 @@ def test_a_cluster_of_the_last_release_gets_its_copy_on_request_or_with_a_change
             else:
                 sim.submit(spec.model_validate(spec.dump() | {"rollout": {"maxUnavailable": 2}}))
             await asyncio.sleep(SOON)
-            assert {key[1] for key in set(sim.model.ledger.starts) - before} == {"fence", "keep-images"}
+            assert {key[1] for key in set(sim.model.ledger.starts) - before} - {"safeguards", "fence"} == {"keep-images"}
             await cut_off(sim)
             report = await sim.until(scenarios.ready, 600)
-            assert other_warnings(report.view) == ()
+            assert other_warnings(report.view) == (f"{NEEDS_MANAGER}: give a control-plane host the role registry",)
             assert (sim.images.requests, invariants.violations(sim)) == (0, [])
         finally:
             await sim.end()

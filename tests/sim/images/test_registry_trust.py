@@ -83,7 +83,7 @@ def test_a_running_cluster_takes_pushes_from_other_machines_only_while_the_spec_
 
         await sim.apply(spec(6, "m1", "w1"))
         assert (listens(first, 5000), first.registry.admits("pipeline", "theirs"), takes_pushes(sim, "m1")) == (False, True, True)
-        assert ("w1" in (work := sim.work()), set(work["m1"]) - {"safeguards"}) == (False, {"registry-access"})
+        assert ("w1" in (work := sim.work()), set(work["m1"])) == (False, {"registry-access"})
 
         await sim.apply(spec(6, "m1", "m2", "w1"))
         await sim.apply(spec(4, "m1", "m2", "w1"))

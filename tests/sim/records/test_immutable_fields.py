@@ -72,14 +72,14 @@ def test_a_record_of_a_release_that_did_not_write_it_down_is_adopted_once():
         older = {k: v for k, v in json.loads(replace(plane.record(), made_from={}).dumps()).items() if k != "made_from"}
         found["data"] = secret_data.encode({"state.json": json.dumps(older)})
         plane.kube.store.update(plane.kube.store.kinds["secrets"], key, found)
-        known, done = len(plane.kube.requests), sum(plane.model.ledger.starts.values())
+        known, done = len(plane.kube.requests), sum(plane.jobs().values())
         plane.start()
         await asyncio.sleep(120)
         assert plane.ready()
         assert plane.record().made_from == made
         written = [path for verb, path in plane.kube.requests[known:] if verb != "GET" and path.endswith("/demo-state")]
         assert len(written) == 1, "it is taken over"
-        assert sum(plane.model.ledger.starts.values()) == done
+        assert sum(plane.jobs().values()) == done
         plane.submit(specs.spec(1, **documents("30")))
         await restart(plane)
         assert said(plane) == (REFUSED, REFUSED, True)

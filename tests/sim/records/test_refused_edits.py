@@ -25,7 +25,7 @@ def is_refused(plane):
 @pytest.mark.parametrize("restart", [False, True])
 def test_a_refused_edit_changes_only_the_conditions_about_the_refusal(restart):
     async def tell(plane):
-        healthy, done = statuses(plane), sum(plane.model.ledger.starts.values())
+        healthy, done = statuses(plane), sum(plane.jobs().values())
         plane.submit(specs.spec(1, 2, **DOCUMENTS))  # also asks for a new worker
         await plane.until(lambda: is_refused(plane), 60)
         if restart:
@@ -35,7 +35,7 @@ def test_a_refused_edit_changes_only_the_conditions_about_the_refusal(restart):
             await asyncio.sleep(1)
             now = statuses(plane)
             assert {kind for kind in now if now[kind] != healthy[kind]} == REPORTS_REFUSAL
-        assert sum(plane.model.ledger.starts.values()) == done
+        assert sum(plane.jobs().values()) == done
         plane.model.power_off(plane.model.machine("m1"))
         await plane.until(lambda: statuses(plane)["Available"] == "False", 120)
         plane.model.power_on(plane.model.machine("m1"))
@@ -49,12 +49,12 @@ def test_a_refused_edit_changes_only_the_conditions_about_the_refusal(restart):
 @pytest.mark.thorough
 def test_a_value_that_kubeadm_cannot_read_is_refused_before_any_host_is_updated():
     async def tell(plane):
-        done = sum(plane.model.ledger.starts.values())
+        done = sum(plane.jobs().values())
         plane.submit(specs.spec(1, 0, kubeadm={"kubelet": {"maxPods": "200"}}))
         await plane.until(lambda: is_refused(plane), 60)
         assert "spec.kubeadm.kubelet.maxPods: must be a whole number" in str(plane.object()["status"]["conditions"])
         await asyncio.sleep(60)
-        assert sum(plane.model.ledger.starts.values()) == done
+        assert sum(plane.jobs().values()) == done
 
     simulate_operator(tell, specs.spec(1, 0), ready=True)
 

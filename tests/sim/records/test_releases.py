@@ -30,6 +30,10 @@ def told(directory, scenario):
     return kept["found"]
 
 
+def sets_timer(effect):
+    return ": run fence" in effect or ": run safeguards" in effect
+
+
 @pytest.mark.cheap
 def test_there_are_recorded_releases():
     assert {path.name for path in CLUSTERS} >= {"one-machine", "highly-available"}
@@ -54,12 +58,14 @@ def test_nothing_is_planned_on_a_cluster_of_an_earlier_release(directory):
     workers = [name for name, entry in stored["inventory"].items() if "node" in entry["roles"]]
     backups = [f"{name}: store a backup" for name in workers]
     announced = []
-    if workers and "generation" not in stored:
+    if "generation" not in stored:
         written.append("the first generation, which the hosts learn before anything is stored on one")
         announced = [f"{name}: announce" for name in stored["inventory"] if name not in workers]
-    assert sorted(told(directory, scenario)) == announced + ["management: save state"] * len(written) + backups, (
-        f"{written}, and nothing else"
-    )
+    effects = told(directory, scenario)
+    timers = {name.partition(":")[0] for name in effects if "run safeguards" in name}
+    assert timers >= stored["inventory"].keys() - set(workers), "the control-plane hosts go on without their operator"
+    others = sorted(name for name in effects if not sets_timer(name))
+    assert others == announced + ["management: save state"] * len(written) + backups, f"{written}, and nothing else"
 
 
 def test_a_digest_that_is_another_one_would_be_found():
@@ -67,10 +73,13 @@ def test_a_digest_that_is_another_one_would_be_found():
         machine = sim.model.machine("m1")
         machine.journal = {s: JournalEntry(s, "0" * 64, e.attempt, e.state, e.rc, e.time) for s, e in machine.journal.items()}
         fresh = sim.start()
-        await sim.until(lambda _: len(fresh.effects.names) > 1, 600)
+        await sim.until(lambda _: jobs(fresh.effects.names), 600)
         return fresh.effects.names
 
-    assert len(told(CLUSTERS[-1], scenario)) > 1
+    def jobs(effects):
+        return [name for name in effects if ": run " in name and not sets_timer(name)]
+
+    assert jobs(told(CLUSTERS[-1], scenario))
 
 
 @pytest.mark.parametrize("directory", CLUSTERS, ids=lambda p: f"{p.parent.name}/{p.name}")

@@ -71,7 +71,7 @@ def test_records_from_the_creation_change_no_host_of_the_running_cluster(spec, i
         plane.annotate(**{RETIRE_AUTHORITIES_ANNOTATION: "1"})
         await plane.until(plane.ready, 1800)
         await plane.processes[-1].kill()
-        newest, before, jobs = plane.snapshot(), files(plane), set(plane.model.ledger.starts)
+        newest, before, jobs = plane.snapshot(), files(plane), set(plane.jobs())
 
         m1 = plane.model.machine("m1")
         m1.files.remove(ETCD_MANIFEST)
@@ -83,7 +83,7 @@ def test_records_from_the_creation_change_no_host_of_the_running_cluster(spec, i
         manifest = before["m1"][ETCD_MANIFEST]
         m1.files.write(ETCD_MANIFEST, manifest.content, manifest.mode)
         await asyncio.sleep(300)
-        assert set(plane.model.ledger.starts) == jobs
+        assert set(plane.jobs()) == jobs
         assert files(plane) == before
         assert condition(plane.object(), "Stalled") == ("True", reason)
 

@@ -189,7 +189,7 @@ def test_nothing_else_of_a_waiting_edit_is_carried_out_but_a_pause():
 
 def test_an_invalid_edit_after_a_waiting_one_does_not_put_that_in_force():
     async def tell(plane):
-        done = sum(plane.model.ledger.starts.values())
+        done = sum(plane.jobs().values())
         plane.submit(specs.spec(1, 0))
         await plane.until(lambda: "removal" in plane.object()["status"], 60)
         assert plane.object()["status"]["removal"]["hosts"] == ["w1", "w2"]
@@ -197,7 +197,7 @@ def test_an_invalid_edit_after_a_waiting_one_does_not_put_that_in_force():
         plane.submit(specs.spec(1, 0, kubeadm={"kubelet": {"maxPods": "200"}}))
         await plane.until(lambda: condition(plane.object(), "SpecValid")[0] == "False", 60)
         await asyncio.sleep(300)
-        assert sum(plane.model.ledger.starts.values()) == done
+        assert sum(plane.jobs().values()) == done
         plane.submit(specs.spec(1, 2))
         await plane.until(plane.ready, 120)
         assert "removal" not in plane.object()["status"]

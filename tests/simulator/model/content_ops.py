@@ -99,7 +99,7 @@ async def fetch_parts(run: Execution, op: FetchParts) -> None:
             continue
         if op.authority and run.machine.lacks_curl:
             raise Failed(1, "curl: not found")
-        tree = _registry(run, name, Client(int(port), (op.username, op.password), op.authority or None))
+        tree = served_tree(run, name, Client(int(port), (op.username, op.password), op.authority or None))
         named = f"sha256:{digest}" in tree.links.values() and digest in tree.blobs
         if not (named if op.places else digest in tree.repositories.get(op.repository, ())):
             raise Failed(1, f"GET /v2/{op.repository}/blobs/sha256:{digest[:12]}: 404 blob unknown")
@@ -162,7 +162,8 @@ def _source(run: Execution, offer: OfferParts, address: str) -> Machine | None:
     return source
 
 
-def _registry(run: Execution, name: str, client: Client) -> Tree:
+def served_tree(run: Execution, name: str, client: Client) -> Tree:
+    """Return what the registry with this name serves this client. Raises Failed if it does not answer or refuses."""
     network, port = run.model.network, client.port
     address = network.resolve(run.machine, name)
     server: Machine | None = network.target(run.machine, address) if address is not None else None

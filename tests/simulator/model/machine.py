@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sealcluster.core.facts import Disk, JournalEntry, ManagedFile, Owner, Snapshot, StaticPod
-from sealcluster.core.ops import OpenFirewall, SnapshotSchedule
+from sealcluster.core.ops import CopyFetch, CopyOffer, OpenFirewall, SnapshotSchedule
 from sealcluster.core.paths import PROTECTION_MARK, RECORDS_COPY, SNAPSHOT_TIMER
 from sealcluster.core.ports import Credentials
 from sealcluster.core.records.generation import Generation
@@ -222,6 +222,7 @@ class Machine:
     """True: other hosts that download parts from it get something else."""
     jobs: JobTable = field(default_factory=JobTable)
     lacks_curl: bool = False
+    lacks_openssl: bool = False
     registry: Registry = field(default_factory=Registry)
     manifest_copies: dict[str, bytes] = field(default_factory=dict)
     """Copies of the control plane's static pods as kubeadm wrote them."""
@@ -241,6 +242,13 @@ class Machine:
     """The UID of kube-system in each of them."""
     last_good_snapshots: frozenset[int] = frozenset()
     """Numbers of those that stay because etcd was found without its data."""
+    copy_offer: CopyOffer | None = None
+    copy_fetch: CopyFetch | None = None
+    offered_copies: dict[str, bytes] = field(default_factory=dict)
+    """The backup that its timer has put into its registry, under each name that it has signed."""
+    unoffered: int = 0
+    """The number of the timer's snapshot that it has yet to offer."""
+    timer_failure: str = ""
     schedule: SnapshotSchedule | None = None
     """What its timer for snapshots goes by."""
     aside: dict[str, bytes] = field(default_factory=dict)
@@ -427,7 +435,8 @@ class Machine:
         self.snapshots, self.aside, self.prepared, self.restores = (), {}, None, frozenset()
         self.kept, self.flushed_at, self.damaged_parts, self.damaged_blobs = {}, {}, set(), set()
         self.backups = {}
-        self.offers = self.firewall_rules = self.schedule = None
+        self.offers = self.firewall_rules = self.schedule = self.copy_offer = self.copy_fetch = None
+        self.offered_copies, self.unoffered, self.timer_failure = {}, 0, ""
         self.units.remove(SNAPSHOT_TIMER)
         self.store.clear()
         self.files.remove(BEFORE_REJOIN)

@@ -160,6 +160,8 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         data=data_markers.observe(machine, query.volumes) if query.registry else DataFacts(),
         mounts=data_disks.observe(machine, query, now),
         lacks_curl=machine.lacks_curl,
+        lacks_openssl=machine.lacks_openssl,
+        timer_failure=machine.timer_failure,
         registry_empty=bool(query.registry) and _lacks_images(machine, query.registry),
         pod_crashes=_pod_crashes(model, machine, query),
         damaged_manifests=machine.damaged_manifests() if query.static_pods else frozenset(),

@@ -4,9 +4,9 @@ from pathlib import Path
 
 from sealcluster.backup.archive import open_backup
 from sealcluster.backup.copies import AllBackups
+from sealcluster.backup.folder import LocalBackupFolder
 from sealcluster.backup.signatures import read_public_keys, reason_to_distrust
 from sealcluster.backup.user_keys import read_key_file
-from sealcluster.cli.state.backup_folder import LocalBackupFolder
 from sealcluster.cli.state.records import Records
 from sealcluster.core.etcd.backup_content import contents
 

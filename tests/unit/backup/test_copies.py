@@ -7,13 +7,15 @@ import pytest
 
 from backup_files import SNAPSHOT, database, encrypted, records
 from sealcluster.backup.copies import AllBackups, own_identities
-from sealcluster.cli.state.backup_folder import LocalBackupFolder
+from sealcluster.backup.folder import LocalBackupFolder, SharedBackupFolder
 from sealcluster.core.errors import TransientError
 from sealcluster.core.etcd import backup_content
 from sealcluster.core.etcd.backup_content import BadBackup
 from sealcluster.core.rotation.service_account_keys import with_successor, with_successor_signing, without_former_key
-from sealcluster.pki.backup_key import backup_keys
+from sealcluster.pki.backup_key import backup_keys, timer_keys
 from sealcluster.pki.backup_signature import sign
+from sealcluster.rules.etcd.copies_by_hosts import offer_with
+from simulator.model import timed_copies
 
 CONTENT = b"a secret of etcd" + os.urandom(3 << 20)
 NAME = backup_content.object_name(SNAPSHOT)
@@ -142,3 +144,54 @@ async def test_the_state_directory_keeps_a_copy_whole_or_not_at_all(tmp_path):
 )
 def test_other_files_are_no_copies(file):
     assert backup_content.copy_of(file, 1, 0.0) is None
+
+
+async def test_the_backups_of_all_clusters_share_a_limit_in_the_operators_store(tmp_path):
+    ours, theirs = (SharedBackupFolder(tmp_path, namespace, "demo", 5 << 20) for namespace in ("ours", "theirs"))
+    await ours.write(FILE, database(CONTENT).blocks, 4)
+    with pytest.raises(TransientError, match="all backups there may take 5 MiB"):
+        await theirs.write(FILE, database(CONTENT).blocks, 4)
+    assert [path.relative_to(tmp_path).parts for path in tmp_path.glob("*/*/*")] == [("ours", "demo", FILE)]
+
+
+def made_by_a_timer(pki=PKI, **changes):
+    (content,) = timed_copies.sealed(replace(offer_with(replace(records(), pki=pki), (0,)), **changes), SNAPSHOT, CONTENT).values()
+    return content
+
+
+def flipped(data, at):
+    return data[:at] + bytes([data[at] ^ 1]) + data[at + 1 :]
+
+
+async def test_the_copy_of_a_timer_shows_nothing_and_opens_whole(tmp_path):
+    content = made_by_a_timer()
+    assert not any(plain in content for plain in (b"a secret of etcd", b"password", b"cluster-1"))
+    assert (await opened(content, target=tmp_path / "etcd.db")).records == records()
+    assert (tmp_path / "etcd.db").read_bytes() == CONTENT
+
+
+@pytest.mark.parametrize(
+    ("content", "name", "why"),
+    [
+        (lambda: made_by_a_timer()[:-1], NAME, "it is damaged or truncated"),
+        (lambda: made_by_a_timer() + b"x", NAME, "it is damaged or truncated"),
+        (lambda: made_by_a_timer()[:100], NAME, "it is damaged or truncated"),
+        (lambda: flipped(made_by_a_timer(), 1000), NAME, "it is damaged or truncated"),
+        (lambda: flipped(made_by_a_timer(), 1 << 20), NAME, "it is damaged or truncated"),
+        (lambda: flipped(made_by_a_timer(), -2), NAME, "it is damaged or truncated"),
+        (lambda: made_by_a_timer(STRANGER), NAME, "not encrypted for the cluster's key"),
+        (lambda: made_by_a_timer(signer=timer_keys(backup_keys(STRANGER)[0]).signer_pem), NAME, "not signed with this key"),
+        (made_by_a_timer, NAME.replace("48213", "99999"), "somebody has renamed it"),
+        (made_by_a_timer, NAME.replace(".age", "_1.age"), "somebody has renamed it"),
+        (lambda: made_by_a_timer().replace(b"48213", b"99999", 1), NAME.replace("48213", "99999"), "not signed with this key"),
+    ],
+    ids=["short", "long", "half a line", "manifest", "snapshot", "padding", "other keys", "forged", "newer", "series", "newer inside"],
+)
+async def test_a_damaged_forged_or_renamed_copy_of_a_timer_is_refused(content, name, why):
+    with pytest.raises(BadBackup, match=why):
+        await opened(content(), name=name)
+
+
+def test_the_keys_of_the_timer_are_always_derived_in_the_same_way():
+    keys = timer_keys(backup_keys(PKI)[0])
+    assert (keys.passphrase[:16], keys.verifier_pem.splitlines()[2][:16]) == ("84cc4c115756eed7", "8GmzPUQPizZKi6g1")

@@ -154,7 +154,7 @@ def test_the_hosts_of_an_earlier_release_are_enough_and_are_left_alone(cli, rele
     assert (alone.code, "keeps no copy of them" in alone.err, "-f FILE" in alone.err) == (2, True, True)
     done = follow(cli, cli.run(nodes="10.0.0.12"))
     assert (done.code, "default is ready: 2 nodes" in done.err) == (0, True), done.err
-    assert steps_since(cli, started) == ({"safeguards"} if before.safeguards else set())
+    assert steps_since(cli, started) == {"safeguards"}
     assert (cli.state / "default/pki/registry-password").read_text() == password
     for name in before.inventory:  # this matters only until the cluster exists
         before = before.with_changed_host(name, seen_claimed=False)

@@ -64,7 +64,7 @@ def operate(cli, until, seconds=3000.0):
     return cli.environment.loop.run_until_complete(work())
 
 
-def assert_only_the_timer_went(cli, starts):
+def assert_only_the_timer_changed(cli, starts):
     model = cli.environment.model
     new = [key[:2] for key, count in model.ledger.starts.items() if count != starts.get(key)]
     assert new == [("a/0", "fence"), ("a/0", "safeguards")]
@@ -88,7 +88,7 @@ def test_the_operator_takes_over_and_only_removes_the_timer(cli):
     status = operate(cli, is_ready)
     assert status["nodes"]["ready"] == 2
     assert status.get("plan") is None
-    assert_only_the_timer_went(cli, starts)
+    assert_only_the_timer_changed(cli, starts)
     assert [(dict(m.journal), m.fence) for m in machines if m.name == "b"] == [before["b"]]
     assert ledger.violations == []
     assert json.loads(secret(cli, "default-state", "state.json"))["fence"] == fence + 2
@@ -213,7 +213,7 @@ def test_pivot_resumes_after_any_outage(made):
     assert tried.code == 0
     starts = dict(made.environment.model.ledger.starts)
     operate(made, is_ready)
-    assert_only_the_timer_went(made, starts)
+    assert_only_the_timer_changed(made, starts)
 
 
 @pytest.mark.parametrize("plural", ["sealclusters", "secrets"])
@@ -227,7 +227,7 @@ def test_a_refused_object_cancels_the_handover(made, plural):
     assert made(*PIVOT).code == 0
     starts = dict(made.environment.model.ledger.starts)
     operate(made, is_ready)
-    assert_only_the_timer_went(made, starts)
+    assert_only_the_timer_changed(made, starts)
     del made.environment.kube.store.objects["sealclusters", "clusters", "default"]
     stale = made(*PIVOT)  # an operator has worked on it since
     assert stale.code == 2

@@ -90,7 +90,7 @@ def test_the_operator_takes_up_retained_records_with_a_new_object_without_networ
             del body["spec"]["network"]
         cli.environment.run(client.create(SEALCLUSTERS if "spec" in body else SECRETS, body, "clusters"))
     assert operate(cli, is_ready)["network"] == SEALOS_SUBNETS
-    assert steps_since(cli, started) == {"safeguards"}, "the hosts are from before the pivot, so their timer is removed"
+    assert steps_since(cli, started) == {"safeguards"}, "the hosts are from before the pivot, so their copy of the records is removed"
 
 
 def test_records_that_are_rebuilt_from_the_hosts_have_the_networks_of_these(cli, tmp_path):

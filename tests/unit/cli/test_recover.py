@@ -80,7 +80,7 @@ def test_an_operator_takes_the_cluster_over_from_a_backup(cli, backup):
     cli.environment.run(KubeClient(cli.environment.kube).create(SECRETS, secret, "clusters"))
     assert operate(cli, is_ready)["nodes"]["ready"] == 2
     new = {key[1] for key in cli.environment.model.ledger.starts if key not in started}
-    assert new <= {"fence", "safeguards"}, new  # the timer goes
+    assert new <= {"fence", "safeguards"}, new  # the timer gets its new manager
 
 
 def test_a_lost_control_plane_is_built_again_from_the_backup(cli, tmp_path):

@@ -90,11 +90,6 @@ def journal_of(release):
     return set((release / "cluster/hosts/machines/a/journal").read_text().split())
 
 
-def safeguards_of(release):
-    """Returns the step that sets the timer for snapshots and the copy of the records, if the release's cluster has those."""
-    return {"safeguards"} & journal_of(release)
-
-
 def test_no_file_of_a_release_was_edited():
     assert {path.name: folder_digest(path) for path in GOLDEN.iterdir() if path.is_dir()} == DIGESTS
 
@@ -197,7 +192,7 @@ def test_the_operator_takes_up_the_objects_of_a_release(cli, release):
     status = operate(cli, lambda status: is_ready(status) and status["observedGeneration"] == 2)
     assert status["nodes"]["controlPlane"] == "1/1"
     assert "masters" not in status["nodes"]
-    assert steps_since(cli, started) == safeguards_of(release), "the hosts are from before the pivot, so their timer is removed"
+    assert steps_since(cli, started) == {"safeguards"}, "the timers get their new manager"
 
 
 @pytest.mark.parametrize("backup", sorted(GOLDEN.glob("*/cluster/backup.age")), ids=lambda path: path.parts[-3])
@@ -213,7 +208,7 @@ def test_a_backup_of_a_release_brings_the_records_back(cli, backup):
         done = cli(*command, "--unverified")
     assert done.code == 0, done.err
     assert "nothing to do" in cli("retry", "--password-file", str(cli.password)).err
-    copies = safeguards_of(backup.parents[1])
+    copies = {"safeguards"}
     if "keep-images" not in journal_of(backup.parents[1]):
         copies.add("keep-images")
     assert steps_since(cli, started) == copies, "the hosts get a copy of the recovered records, and with the retry one of the images"

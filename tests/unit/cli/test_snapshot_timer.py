@@ -49,17 +49,17 @@ def test_run_ends_with_a_snapshot_and_the_hosts_take_turns_by_the_schedule_of_th
 
 
 @pytest.mark.thorough
-def test_a_pause_stops_the_timer_and_a_command_repairs_it(cli):
+def test_the_timer_goes_on_in_a_pause_and_a_command_repairs_it(cli):
     machine = cli.machines("a")["a"]
     assert cli.run().code == 0
     assert "the cluster is paused" in apply(cli, paused=True).err
     wait(cli, 7 * HOUR)
-    assert numbers(machine) == [1]
+    assert numbers(machine) == [2, 1]
     assert apply(cli, paused=False).code == 0
     machine.units.stop(SNAPSHOT_TIMER, 0.0)
     assert cli("retry").code == 0
-    wait(cli, HOUR)
-    assert numbers(machine) == [2, 1]
+    wait(cli, 6 * HOUR)
+    assert numbers(machine) == [3, 2, 1]
 
 
 @pytest.mark.thorough
@@ -101,23 +101,20 @@ def test_the_timer_spares_the_way_back_from_an_upgrade_and_rests_in_a_restore(cl
 
 
 @pytest.mark.thorough
-def test_an_operator_removes_the_timer_and_the_copy(cli):
+def test_an_operator_removes_the_copy_and_keeps_the_timer(cli):
     machine = cli.machines("a")["a"]
     assert cli.run().code == 0
     assert cli("pivot", "-n", "clusters").code == 0
-    operate(cli, lambda status: is_ready(status) and SNAPSHOT_TIMER not in machine.units.table)
-    assert not machine.files.exists(RECORDS_COPY)
+    operate(cli, lambda status: is_ready(status) and not machine.files.exists(RECORDS_COPY))
+    assert machine.units.active(SNAPSHOT_TIMER)
 
 
 @pytest.mark.thorough
-def test_a_cluster_of_an_earlier_release_gets_the_timer_on_request(cli):
+def test_a_cluster_of_an_earlier_release_gets_the_timer_with_its_next_command(cli):
     running_cluster(cli, GOLDEN / "0dbad1e2")
     machine = cli.environment.model.machine("a")
     machine.units.remove(SNAPSHOT_TIMER)
     assert cli("snapshots", "--take").code == 0
-    assert SNAPSHOT_TIMER not in machine.units.table
-    assert "sealcluster snapshots default --schedule" in cli("snapshots").err
-    assert cli("snapshots", "--schedule").code == 0
     taken = numbers(machine)[0]
     wait(cli, 6.5 * HOUR)
     assert (numbers(machine)[0], cli("snapshots").err) == (taken + 1, "")

@@ -26,7 +26,7 @@ def snapshots(
     take: Annotated[bool, typer.Option("--take", help="First take a new snapshot on each control-plane host, and store a backup.")] = False,
     schedule: Annotated[
         bool,
-        typer.Option("--schedule", help="Give a cluster that was adopted, or made by an earlier release, the timer that takes snapshots."),
+        typer.Option("--schedule", help="Give an adopted cluster the timer that takes snapshots."),
     ] = False,
     signing_key: Annotated[
         bool, typer.Option("--signing-key", help="Only print the public key that verifies the backups, for `recover --signed-by`.")
@@ -54,7 +54,7 @@ def snapshots(
         return
     _print(look.status, output.format)
     view = look.report.view if look.report and not take else None
-    if view is not None and view.initialized and not view.state.safeguards and operator_entry(view.spec) is None:
+    if view is not None and view.adopted and view.initialized and not view.state.safeguards and operator_entry(view.spec) is None:
         print_message(
             "no snapshots are taken between commands", f"to set a timer on the hosts: sealcluster snapshots {view.name} --schedule"
         )

@@ -14,8 +14,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from sealcluster.cli.state import private_files
 from sealcluster.core.errors import TransientError
+from sealcluster.folders import make_folder
 
 ATTEMPTS = 5
 """`holder` takes the lock for a moment to test it. A command therefore tries several times."""
@@ -26,7 +26,7 @@ PAUSE = 0.02
 @contextmanager
 def hold(directory: Path, command: str) -> Iterator[None]:
     """Holds the lock. Raises TransientError with the name of the command that has it."""
-    private_files.make_folder(directory)
+    make_folder(directory)
     descriptor = _take(directory / "busy")
     try:
         os.ftruncate(descriptor, 0)

@@ -10,6 +10,7 @@ from typing import Any
 
 from sealcluster.cli.state import private_files
 from sealcluster.core.ports import Images
+from sealcluster.folders import make_folder, sync_folder
 
 FOLDER = "rebuild"
 
@@ -22,9 +23,9 @@ def snapshot_file(directory: Path, digest: str) -> Path:
 def keep(directory: Path, digest: str, database: Path) -> None:
     """Moves the snapshot into the state directory."""
     file = snapshot_file(directory, digest)
-    private_files.make_folder(file.parent)
+    make_folder(file.parent)
     database.replace(file)
-    private_files.sync_folder(file.parent)
+    sync_folder(file.parent)
 
 
 def keep_keys(directory: Path, digest: str, text: str) -> None:

@@ -30,14 +30,15 @@ from pathlib import Path
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from sealcluster.api.conditions import Reason
+from sealcluster.backup.folder import LocalBackupFolder
 from sealcluster.cli.state import private_files
-from sealcluster.cli.state.backup_folder import LocalBackupFolder
 from sealcluster.core import evidence
 from sealcluster.core.errors import StateConflict, TerminalError
 from sealcluster.core.etcd.backup_content import ENCRYPTION, PKI_FILES, pki_files, pki_of
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.ports import PKI, Credentials, PullAuth
 from sealcluster.core.state import StateRecord
+from sealcluster.folders import make_folder, sync_folder
 from sealcluster.kube import secret_data
 from sealcluster.pki.encryption import check_encryption
 
@@ -201,7 +202,7 @@ class LocalManagement:
                 if folder.is_dir():
                     shutil.rmtree(folder)
             (self.directory / "state.json").unlink(missing_ok=True)
-            private_files.sync_folder(self.directory)
+            sync_folder(self.directory)
 
     async def put(self, kind: str, name: str, data: Mapping[str, str]) -> None:
         """Stores a Secret or ConfigMap. Replaces all keys of an existing one."""
@@ -228,7 +229,7 @@ class LocalManagement:
             if folder.is_dir():
                 shutil.rmtree(folder)
             new.rename(folder)
-            private_files.sync_folder(self.directory)
+            sync_folder(self.directory)
 
     def _data(self, kind: str, name: str) -> tuple[dict[str, bytes], str, str]:
         file = self._user_file(kind, name)
@@ -243,7 +244,7 @@ class LocalManagement:
 
     @contextmanager
     def _locked(self) -> Iterator[None]:
-        private_files.make_folder(self.directory)
+        make_folder(self.directory)
         with private_files.locked(self.directory / "lock"):
             yield
 

@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from sealcluster.core.errors import invalid_spec
+from sealcluster.folders import make_folder, sync_folder
 
 _NAME = re.compile(r"[A-Za-z0-9._-]{1,253}")
 
@@ -21,12 +22,6 @@ def checked_name(name: str) -> str:
     if not _NAME.fullmatch(name) or name.startswith("."):
         raise invalid_spec(f"{name!r} is not a valid name", "use only letters, digits, '-', '_' and '.', and no '.' at the start")
     return name
-
-
-def make_folder(path: Path) -> None:
-    """Creates the folder and its parents with mode 0700. Also removes other users' access to an existing folder."""
-    path.mkdir(mode=0o700, parents=True, exist_ok=True)
-    path.chmod(0o700)
 
 
 def read(path: Path) -> bytes | None:
@@ -77,15 +72,6 @@ def stamp(path: Path) -> str:
     except FileNotFoundError:
         return ""
     return f"{status.st_ino}-{status.st_mtime_ns}"
-
-
-def sync_folder(path: Path) -> None:
-    """Makes the names in this folder durable (fsync)."""
-    descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
 
 
 @contextmanager

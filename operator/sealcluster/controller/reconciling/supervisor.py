@@ -21,7 +21,7 @@ from sealcluster.api.remedies import ManagedBy
 from sealcluster.controller.preflight_log import PreflightLog
 from sealcluster.controller.reconciling.resource import Resource
 from sealcluster.core.plan import Problem
-from sealcluster.core.ports import Clock, Management
+from sealcluster.core.ports import BackupFolder, Clock, Management
 from sealcluster.engine import Desired, Engine, Ports, Report
 from sealcluster.engine.polling import Pace
 
@@ -37,6 +37,9 @@ class Adapters(Protocol):
 
     def ports(self, management: Management) -> Ports:
         """Return the ports of one cluster."""
+
+    def backup_folder(self, namespace: str, name: str) -> BackupFolder:
+        """Return the place in the operator's store for the backups of one cluster."""
 
     def traffic(self) -> Mapping[str, int]:
         """Return the number of SSH connections and commands so far."""

@@ -46,14 +46,20 @@ def contents(data: bytes) -> Contents:
     return Contents(len(data), hashlib.sha256(data).hexdigest())
 
 
-def members(records: Records, snapshot: Snapshot, database: Contents, sign: Callable[[PKI, bytes], str] | None = None) -> dict[str, bytes]:
-    """The content of every member but the snapshot, by name, in order. `database` is the snapshot's own content."""
+def record_members(records: Records) -> dict[str, bytes]:
+    """Return the members that hold the records, by name."""
     files = {CLUSTER: json.dumps(records.cluster, indent=1).encode(), STATE: records.state.dumps().encode()}
     files |= {PKI_FOLDER + name: text.encode() for name, text in pki_files(records.pki).items()}
     if records.kubeconfig:
         files[KUBECONFIG] = records.kubeconfig.encode()
     if records.own_keys:
         files[OWN_KEYS] = records.own_keys.encode()
+    return files
+
+
+def members(records: Records, snapshot: Snapshot, database: Contents, sign: Callable[[PKI, bytes], str] | None = None) -> dict[str, bytes]:
+    """The content of every member but the snapshot, by name, in order. `database` is the snapshot's own content."""
+    files = record_members(records)
     found = {name: contents(data) for name, data in files.items()} | {SNAPSHOT: database}
     manifest = Manifest(records.name, records.state.cluster_id, snapshot.time, snapshot.revision, snapshot.version, found)
     if sign is not None:

@@ -17,7 +17,7 @@ from sealcluster.core.state import StateRecord
 
 
 class BackupFolder(Protocol):
-    """The encrypted backups in the state directory. Raises TransientError BackupFailed."""
+    """The encrypted backups in the state directory or the operator's store. Raises TransientError BackupFailed."""
 
     async def list(self) -> tuple[Backup, ...]:
         """Return the backups, the newest content first."""
@@ -37,7 +37,7 @@ class Management(Protocol):
 
     @property
     def backup_folder(self) -> BackupFolder | None:
-        """Where backups are kept beside the records. Only the state directory has such a place."""
+        """Where the manager itself keeps backups, if it has such a place."""
 
     async def load_state(self) -> tuple[StateRecord | None, str]:
         """Return the state record and its version; (None, "") if there is none."""

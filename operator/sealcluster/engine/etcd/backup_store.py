@@ -7,6 +7,7 @@ from dataclasses import replace
 from sealcluster.api import Backup
 from sealcluster.api.conditions import Reason
 from sealcluster.api.etcd import AddressingStyle
+from sealcluster.api.remedies import ManagedBy
 from sealcluster.core import facts
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.observed_cluster import BackupView
@@ -32,7 +33,12 @@ class BackupStore:
         self.found: BackupView | None = None
         """None until the store was observed, and for a cluster without one."""
         self.in_directory: tuple[facts.Backup, ...] | None = None
-        """None for an operator, which has no state directory."""
+        """None for a manager without a folder for backups."""
+
+    def own_backups(self, desired: Desired) -> tuple[facts.Backup, ...] | None:
+        """Return the backups that the manager keeps itself, or None if it keeps none. An operator begins to only for a single machine."""
+        is_unused = desired.managed_by is not ManagedBy.COMMAND_LINE and len(desired.spec.hosts) > 1 and not self.in_directory
+        return None if is_unused else self.in_directory
 
     async def observe_directory(self, folder: BackupFolder | None) -> None:
         """List the backups in the state directory."""

@@ -11,7 +11,8 @@ backup, after all its hosts were lost. Both give up writes, so only a person can
 - Are the data of a member damaged? `damage.py`
 - Does etcd answer from the cluster's data, or from empty or older ones? `data_identity.py`, and `data_loss.py` for what people are told
 - When is a snapshot taken, and which snapshots must stay? `snapshots.py`
-- Which hosts get a timer for snapshots, and a copy of the records? `safeguards.py`
+- Which hosts get a timer, and a copy of the records? `safeguards.py`
+- How do these timers renew the backups on workers? `copies_by_hosts.py`
 - Which snapshot becomes the next backup, and when is one deleted from the S3 store? `backups.py`
 - Which workers keep copies of the backups, and when is a copy deleted? `backup_places.py`
 - Which of these copies can be used? `backup_copies.py`, and `newest_backup.py` for the S3 store

@@ -15,7 +15,7 @@ from sealcluster.rules.records.generations import keys_digest
 
 FIELD = "spec.etcd.automaticBackups"
 DIRECTORY = ""
-"""Stands for the state directory among the names of workers."""
+"""Stands for the state directory, or an operator's own store, among the names of workers."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -147,11 +147,17 @@ def holders(view: ClusterView) -> tuple[str, ...]:
     return tuple(chosen)
 
 
+def _is_store_relieved(view: ClusterView) -> bool:
+    """Return whether an operator needs no backup in its own store any more, because a worker has the newest one."""
+    return view.by_operator and any(_is_current(view, name) for name in holders(view))
+
+
 def missing_copies(view: ClusterView) -> dict[str, NextBackup]:
     """Return the backup that each place must get next, for the places that lack one."""
     if _source(view) is None:
         return {}
-    places = (*([DIRECTORY] if view.own_backups is not None else []), *holders(view))
+    keeps_own = view.own_backups is not None and not _is_store_relieved(view)
+    places = (*([DIRECTORY] if keeps_own else []), *holders(view))
     return {place: backup for place in places if (backup := _missing_in(view, place)) is not None}
 
 
@@ -189,7 +195,7 @@ def _kept_in(view: ClusterView, place: str) -> tuple[Backup, ...]:
 
     One that cannot be used stays until the place has a better one: other records than ours may open it.
     """
-    if not keeps_copies(view):
+    if not keeps_copies(view) or (place == DIRECTORY and _is_store_relieved(view)):
         return ()
     usable = usable_in(view, place)
     if place != DIRECTORY and _has_moved(view, view.hosts[place]):

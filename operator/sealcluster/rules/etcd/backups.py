@@ -3,12 +3,13 @@
 Backups are ordered by their content, not by the time of their upload.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from sealcluster.api import duration
+from sealcluster.api import API_VERSION, KIND, duration
 from sealcluster.core.etcd.retention import surplus
 from sealcluster.core.facts import Backup, Snapshot
 from sealcluster.core.host_view import HostView
+from sealcluster.core.ports import Records
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.etcd.damage import damage_of
 from sealcluster.rules.etcd.snapshots import (
@@ -21,6 +22,8 @@ from sealcluster.rules.etcd.snapshots import (
     ready_waits_for,
     reason_for_snapshot,
 )
+from sealcluster.rules.records.generations import keys_digest
+from sealcluster.rules.records.running_spec import spec_of_snapshot
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,3 +162,18 @@ def last_before_steps_back(backups: tuple[Backup, ...], times: tuple[float, ...]
         spared += [backup for backup in backups if backup.stored <= time][:1]
         spared += [backup for backup in backups if backup.time <= time][:1]
     return spared
+
+
+def records_of_backup(view: ClusterView, version: str, series: int = 0) -> Records:
+    """Return the records that go into a backup whose snapshot has this version.
+
+    Its SealCluster has the spec that fits the snapshot. The state record has the accepted spec.
+    """
+    assert view.pki is not None
+    left_out = ("sealcluster.io/", "kubectl.kubernetes.io/")
+    annotations = {key: value for key, value in view.annotations.items() if not key.startswith(left_out)}
+    metadata = {"name": view.name, "labels": dict(view.labels), "annotations": annotations}
+    spec = spec_of_snapshot(view, version)
+    cluster = {"apiVersion": API_VERSION, "kind": KIND, "metadata": metadata, "spec": spec}
+    state = replace(view.state, backed_up_keys=keys_digest(view.pki))
+    return Records(cluster, state, view.pki, view.kubeconfig or "", series)

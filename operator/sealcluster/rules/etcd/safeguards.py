@@ -1,8 +1,10 @@
-"""Decide which control-plane hosts need safeguards: a timer for snapshots, and a copy of the records.
+"""Decide which hosts need safeguards, with which the cluster can do without its manager.
 
-A command leaves them on the hosts, because nothing runs after it. An operator inside the cluster keeps the copy up to
-date, because its own records cannot be read while the cluster is down.
+Control-plane hosts get a timer for snapshots, and the workers that keep backups one that fetches them (`copies_by_hosts.py`).
+Control-plane hosts also get a copy of the records, unless an operator outside the cluster has those.
 """
+
+import json
 
 from sealcluster.api import API_VERSION, KIND, duration
 from sealcluster.core.digest import digest
@@ -10,52 +12,122 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import Job, SetSafeguards, SnapshotSchedule
 from sealcluster.core.paths import SNAPSHOT_TIMER
 from sealcluster.core.records.records_copy import RecordsCopy
+from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.etcd.backup_places import reserve_mib
-from sealcluster.rules.etcd.snapshots import SNAPSHOT_JOBS, newest_version, spared_snapshots, spared_until
+from sealcluster.rules.etcd.backup_copies import keeps_copies
+from sealcluster.rules.etcd.backup_places import HOLDERS, can_hold, holders, reserve_mib
+from sealcluster.rules.etcd.copies_by_hosts import fetch_of, offer_of, offering_hosts, series_in_use
+from sealcluster.rules.etcd.snapshots import (
+    SNAPSHOT_JOBS,
+    TIMER_JOB,
+    is_before_first_snapshot,
+    newest_version,
+    spared_snapshots,
+    spared_until,
+)
 from sealcluster.rules.hosts.ownership import ours
 from sealcluster.rules.names import SAFEGUARDS_JOB
+from sealcluster.rules.records.generations import keys_digest
 
 REMOVAL = Job(SAFEGUARDS_JOB, digest("no safeguards"), SetSafeguards(), timeout=60)
-
-
-def must_remove_safeguards(view: ClusterView, host: HostView) -> bool:
-    """Return whether the host has safeguards although an operator outside the cluster takes the snapshots now."""
-    has_outside_operator = view.by_operator and not view.inside
-    if not has_outside_operator or view.hold is not None or host.facts is None:
-        return False
-    return SAFEGUARDS_JOB in host.facts.journal and not host.done(SAFEGUARDS_JOB, REMOVAL.digest)
+OPERATORS_LEAD = 600
+"""Seconds for which the timer leaves a due snapshot to an operator, which can also compare the data with its records."""
 
 
 def hosts_needing_safeguards(view: ClusterView) -> list[HostView]:
-    """Return the hosts whose safeguards are missing or out of date, and that can take new ones now."""
+    """Return the hosts whose safeguards are missing, out of date or no longer wanted, and that can be changed now."""
     state = view.state
     records_are_trusted = view.hold is None and not state.from_backup and view.pki is not None
     cluster_runs = view.initialized and not view.deleting and not view.restoring
-    command_leaves_them = state.safeguards and not view.by_operator
-    are_wanted = view.inside or command_leaves_them
+    are_wanted = view.inside or state.safeguards or not view.adopted
     if not (are_wanted and records_are_trusted and cluster_runs):
         return []
     staying = (host for host in view.joined_control_plane if not host.leaving and ours(view, host))
-    return [host for host in staying if not _runs_other_job(host) and not _has_current_safeguards(view, host)]
+    outdated = [host for host in (*staying, *_fetching_workers(view)) if not _has_current_safeguards(view, host)]
+    return [host for host in (*outdated, *_former_fetchers(view)) if not _runs_other_job(host)]
+
+
+def due_safeguards(view: ClusterView) -> list[HostView]:
+    """Return those of these hosts that do not wait for the end of a command.
+
+    An operator has no end, and takes a moment in which nothing else runs. No timer goes on with former keys, whose backups may be useless.
+    """
+    is_calm = all(action.housekeeping for action in view.running.values()) and not is_before_first_snapshot(view)
+    if view.inside or (view.by_operator and is_calm):
+        return hosts_needing_safeguards(view)
+    with_timer = (*view.joined_control_plane, *(view.hosts[name] for name in holders(view)))
+    has_former_keys = any(_has_former_keys(view, host) for host in with_timer)
+    return [host for host in hosts_needing_safeguards(view) if _has_former_keys(view, host)] if has_former_keys else []
 
 
 def safeguards_job(view: ClusterView, host: HostView) -> Job:
     """Return the job that brings the host's safeguards up to date."""
+    if not host.is_control_plane:
+        is_fetching = any(each.name == host.name for each in _fetching_workers(view))
+        return Job(SAFEGUARDS_JOB, _digest(view, host), SetSafeguards(fetch=fetch_of(view, host)), timeout=60) if is_fetching else REMOVAL
+    records = _records(view, view.state) if _keeps_records(view) else ""
+    op = SetSafeguards(records, _schedule(view, host), offer_of(view) if _offers(view, host) else None)
+    return Job(SAFEGUARDS_JOB, _digest(view, host), op, timeout=60)
+
+
+def _digest(view: ClusterView, host: HostView) -> str:
+    """Return the digest of the host's safeguards. It ends with that of the keys in its backups."""
+    if not host.is_control_plane:
+        fetch = fetch_of(view, host)
+        return digest(repr(fetch), fetch.plain_login) + _keys(view)
+    if _keeps_records(view):
+        # Mounts are recorded and dropped without any change to the cluster, so that reaches the copy only together with something else.
+        records = _records(view, view.state.with_mounts({name: {} for name, entry in view.state.inventory.items() if entry.mounts}))
+    else:  # only backups hold them, and a rebuild takes the operator's own
+        records = json.dumps([view.state.generation, view.state.accepted, dict(view.labels)], sort_keys=True)
+    series = series_in_use(view) if _offers(view, host) else ()
+    return digest(records, repr(_schedule(view, host)), *series) + _keys(view)
+
+
+def _keys(view: ClusterView) -> str:
+    """Return the digest of the keys in new backups, or one that stands for a cluster without backups."""
+    return keys_digest(view.pki) if keeps_copies(view) else "0" * len(keys_digest(view.pki))
+
+
+def _has_former_keys(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host has a timer from before the keys have changed, or backups were turned on or off."""
+    last = host.last_run(SAFEGUARDS_JOB)
+    return last is not None and last.digest != REMOVAL.digest and not last.digest.endswith(_keys(view))
+
+
+def _keeps_records(view: ClusterView) -> bool:
+    """Return whether the hosts need a copy of the records. Those of an operator inside cannot be read while the cluster is down."""
+    return view.inside or not view.by_operator
+
+
+def _records(view: ClusterView, state: StateRecord) -> str:
     metadata = {"name": view.name, "labels": dict(view.labels)}
-    spec = view.state.accepted or view.spec.dump()
-    cluster = {"apiVersion": API_VERSION, "kind": KIND, "metadata": metadata, "spec": spec}
-    records = RecordsCopy(cluster, view.state, view.registry_password).dumps()
-    schedule = _schedule(view, host) if _needs_timer(view) else None
-    # Mounts are recorded and dropped without any change to the cluster, so that reaches the copy only together with something else.
-    without_mounts = view.state.with_mounts({name: {} for name, entry in view.state.inventory.items() if entry.mounts})
-    compared = RecordsCopy(cluster, without_mounts, view.registry_password).dumps()
-    return Job(SAFEGUARDS_JOB, digest(compared, repr(schedule)), SetSafeguards(records, schedule), timeout=60)
+    cluster = {"apiVersion": API_VERSION, "kind": KIND, "metadata": metadata, "spec": state.accepted or view.spec.dump()}
+    return RecordsCopy(cluster, state, view.registry_password).dumps()
 
 
-def _needs_timer(view: ClusterView) -> bool:
-    """Return whether the hosts must take snapshots by themselves."""
-    return not view.spec.paused and not view.by_operator
+def _offers(view: ClusterView, host: HostView) -> bool:
+    return any(each.name == host.name for each in offering_hosts(view))
+
+
+def _fetching_workers(view: ClusterView) -> list[HostView]:
+    """Return the workers that are to fetch backups. One that has lost its room stays among them while none takes its place."""
+    if not offering_hosts(view):
+        return []
+    names = holders(view)
+    stays = _workers_with_timer(view) if len(names) < HOLDERS else []
+    return [*(view.hosts[name] for name in names), *(host for host in stays if host.name not in names)]
+
+
+def _workers_with_timer(view: ClusterView) -> list[HostView]:
+    ever = (host for host in view.workers if host.facts is not None and SAFEGUARDS_JOB in host.facts.journal)
+    return [host for host in ever if not host.done(SAFEGUARDS_JOB, REMOVAL.digest) and can_hold(view, host)]
+
+
+def _former_fetchers(view: ClusterView) -> list[HostView]:
+    """Return the workers whose timer is to be removed."""
+    fetching = {host.name for host in _fetching_workers(view)}
+    return [host for host in _workers_with_timer(view) if host.name not in fetching]
 
 
 def _runs_other_job(host: HostView) -> bool:
@@ -67,11 +139,14 @@ def _runs_other_job(host: HostView) -> bool:
 
 
 def _has_current_safeguards(view: ClusterView, host: HostView) -> bool:
-    """Return whether the host has the present safeguards, and its timer is active exactly if it should be."""
-    if not host.done(SAFEGUARDS_JOB, safeguards_job(view, host).digest):
+    """Return whether the host has the present safeguards, and its timer is active.
+
+    A timer that has stood in for an operator lets it go first only after its next job.
+    """
+    if host.facts is None or host.facts.units.get(SNAPSHOT_TIMER) != "active":
         return False
-    timer_is_active = host.facts is not None and host.facts.units.get(SNAPSHOT_TIMER) == "active"
-    return timer_is_active == _needs_timer(view)
+    has_stood_in = view.by_operator and host.done(TIMER_JOB) and host.facts.after(TIMER_JOB, SAFEGUARDS_JOB)
+    return not has_stood_in and host.done(SAFEGUARDS_JOB, _digest(view, host))
 
 
 def _schedule(view: ClusterView, host: HostView) -> SnapshotSchedule:
@@ -94,4 +169,5 @@ def _schedule(view: ClusterView, host: HostView) -> SnapshotSchedule:
         spared=spared_snapshots(view, host),
         spared_until=spared_until(view, host),
         reserve_mib=reserve_mib(view, host.name),
+        lead=OPERATORS_LEAD if view.by_operator else 0,
     )

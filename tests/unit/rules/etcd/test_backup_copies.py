@@ -102,6 +102,9 @@ ON_M1 = [having(own_boot_id="here"), facts("m1", boot_id="here")]
         "a new cluster": ([], ["w1", "w2"]),
         "a command": (in_directory(), [DIRECTORY, "w1", "w2"]),
         "no worker": ([workers(0), in_directory()], [DIRECTORY]),
+        "an operator with a single machine": ([workers(0), having(own_backups=())], [DIRECTORY]),
+        "it has got workers": (having(own_backups=(copy(99),)), [DIRECTORY, "w1", "w2"]),
+        "one of them has the newest": ([having(own_backups=(copy(99),)), holding("w1", 100)], ["w2"]),
         "a cluster of an earlier release": (EARLIER_RELEASE, ["w1", "w2"]),
         "an adopted cluster": (state(adopted=True), ["w1", "w2"]),
         "it is turned on": (ON, ["w1", "w2"]),
@@ -331,3 +334,15 @@ def test_the_warning(situation, warning):
 )
 def test_the_time_for_the_alert(situation, time):
     assert newest_backup_stored(cluster(NEW, situation)) == time
+
+
+@table(
+    "situation, is_deleted",
+    {
+        "a worker has the newest backup": (holding("w1", 100), True),
+        "it has an older one": (holding("w1", 99), False),
+        "the command line keeps its own anyway": ([holding("w1", 100), COMMAND_LINE], False),
+    },
+)
+def test_when_an_operator_gives_up_the_backup_in_its_store(situation, is_deleted):
+    assert (DIRECTORY in needless_copies(cluster(NEW, having(own_backups=(copy(100),)), situation))) is is_deleted

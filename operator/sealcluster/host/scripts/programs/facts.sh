@@ -95,6 +95,8 @@ show generation "$S/generation"
 show kubelet-flags "$R/var/lib/kubelet/kubeadm-flags.env"
 show kubelet-patch "$S/patches/3-host/kubeletconfiguration+merge.json"
 command -v curl >/dev/null 2>&1 || section no-curl
+command -v openssl >/dev/null 2>&1 || section no-openssl
+[ ! -e "$S/timer-failure" ] || show timer-failure "$S/timer-failure"
 [ -e "$S/protects-hosts" ] && section protects-hosts
 [ -d "$S/patches/0-dns" ] && section dns-patch
 section journal

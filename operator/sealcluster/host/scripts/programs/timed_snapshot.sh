@@ -1,7 +1,8 @@
-# Takes a snapshot of etcd if one is due. A systemd timer runs it on the control-plane hosts of a cluster that no operator manages.
+# Takes a snapshot of etcd if one is due, and offers a backup of it to the workers. A systemd timer runs it on the control-plane hosts.
 # It runs as a job like those of SealCluster, with a directory and entries in the journal, so that commands see it and wait for it.
-# Uses: base journal op take_snapshot
-# Inputs: R cluster manager interval keep version spared spared_until reserve_mib
+# Uses: base journal op take_snapshot offer_copy timer
+# Inputs: R cluster manager interval lead keep version spared spared_until reserve_mib
+# Inputs: tree repository file_prefix all_series members about listing own_keys
 export LC_ALL=C
 umask 077
 step=etcd-snapshot-timer
@@ -28,10 +29,17 @@ is_busy() {
 }
 
 # A time in the future comes from a clock that was wrong. The half minute keeps the schedule from slipping by a tick each time.
+# An operator goes first, until it has missed its turn.
 is_due() {
 	read -r last _ 2>/dev/null <"$snapshots/$(numbers | head -n 1).proof" && number "$last" || return 0
 	age=$(($(date +%s) - last))
-	[ "$age" -lt -30 ] || [ "$age" -ge $((interval - 30)) ]
+	[ "$(latest_entries | awk 'END { print $4 }')" != "$step" ] || lead=0
+	[ "$age" -lt -30 ] || [ "$age" -ge $((interval + lead - 30)) ]
+}
+
+# Is the newest snapshot one of the timer that it has yet to offer? Managers copy their own.
+owes_copy() {
+	[ -n "$tree" ] && read -r owed 2>/dev/null <"$S/unoffered" && [ "$owed" = "$(numbers | head -n 1)" ]
 }
 
 # Sets `version` and `spared`. A command that was interrupted in an update has not told the timer of it.
@@ -55,18 +63,28 @@ begin_job() {
 	journal started -
 }
 
-is_ours && is_due || exit 0
+is_ours || exit 0
+due=1
+is_due || due=''
+[ -n "$due" ] || owes_copy || exit 0
 take_lock 10 && is_ours && ! is_busy || exit 0
 follow_updates
 begin_job || fail "taking a snapshot of etcd: writing to $S failed: $(disk_usage "$S")" 73
 release_lock
 (
-	find_etcd
-	# Copies of data that no longer change must not displace older snapshots.
-	output=$(etcdctl_here get health 2>&1) || fail "$doing: its member is not healthy: $(reason "$output")" 69
-	take_snapshot
+	if [ -n "$due" ]; then
+		find_etcd
+		# Copies of data that no longer change must not displace older snapshots.
+		output=$(etcdctl_here get health 2>&1) || fail "$doing: its member is not healthy: $(reason "$output")" 69
+		take_snapshot
+		[ -z "$tree" ] || replace "$S/unoffered" "$(numbers | head -n 1)" || fail "$doing: writing to $S failed: $(disk_usage "$S")"
+	fi
+	owes_copy || exit 0
+	yield_to_etcd
+	offer_copy "$owed" && rm -f "$S/unoffered"
 ) >"$d/log" 2>&1 9>&-
 rc=$?
+note_result "$rc" "$(tail -n 1 "$d/log")"
 state=failed
 [ "$rc" != 0 ] || state='done'
 if is_ours && take_lock 120; then journal "$state" "$rc"; fi

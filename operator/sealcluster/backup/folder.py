@@ -1,4 +1,4 @@
-"""`core.ports.BackupFolder` in the state directory."""
+"""`core.ports.BackupFolder` in the CLI's state directory, and in the operator's store."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from contextlib import asynccontextmanager, contextmanager, suppress
 from pathlib import Path
 
 from sealcluster.api.conditions import Reason
-from sealcluster.cli.state import private_files
 from sealcluster.core.errors import TransientError
 from sealcluster.core.etcd import backup_content
 from sealcluster.core.facts import Backup
+from sealcluster.folders import make_folder, sync_folder
 
 BLOCK = 1 << 20
 PARTIAL = ".part"
-"""The file that is being written. The cluster's lock lets only one command write."""
+"""The file that is being written. Only one command or operator manages a cluster at a time."""
 
 
 class LocalBackupFolder:
@@ -39,7 +39,7 @@ class LocalBackupFolder:
         """Store a backup as a whole or not at all."""
         partial, doing = self._path / PARTIAL, f"storing a backup in {self._path}"
         with _explained(doing):
-            private_files.make_folder(self._path)
+            make_folder(self._path)
             partial.unlink(missing_ok=True)
             free = shutil.disk_usage(self._path).free >> 20
             if free < needed_mib:
@@ -54,7 +54,7 @@ class LocalBackupFolder:
                 partial.replace(self._path / file)
             finally:
                 partial.unlink(missing_ok=True)
-            private_files.sync_folder(self._path)
+            sync_folder(self._path)
 
     @asynccontextmanager
     async def read(self, file: str) -> AsyncIterator[AsyncIterator[bytes]]:
@@ -71,6 +71,40 @@ class LocalBackupFolder:
         with _explained(f"deleting backups in {self._path}"):
             for file in files:
                 (self._path / file).unlink(missing_ok=True)
+
+
+class SharedBackupFolder(LocalBackupFolder):
+    """The backups of one cluster below `root`, where those of all clusters together may take `limit` bytes.
+
+    A full ephemeral volume gets the operator evicted, and any host decides how large its snapshot is.
+    """
+
+    def __init__(self, root: Path, namespace: str, name: str, limit: int) -> None:
+        super().__init__(root / namespace / name)
+        self._root, self._limit = root, limit
+
+    async def write(self, file: str, blocks: AsyncIterator[bytes], needed_mib: int) -> None:
+        """Store a backup as a whole, or not at all if it would exceed the limit."""
+        await super().write(file, self._within_limit(blocks), needed_mib)
+
+    async def _within_limit(self, blocks: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
+        granted = 0
+        async for block in blocks:
+            if granted < len(block):  # others write too, so the room is measured again and again
+                granted = min(self._limit - await asyncio.to_thread(self._used), max(len(block), 64 * BLOCK))
+            granted -= len(block)
+            if granted < 0:
+                text = f"storing a backup in the operator's store: all backups there may take {self._limit >> 20} MiB"
+                remedy = "add a worker to the cluster, or raise the chart's contentStore.limit and the size of its volume"
+                raise TransientError(text, reason=Reason.BACKUP_FAILED, remedy=remedy)
+            yield block
+
+    def _used(self) -> int:
+        used = 0
+        for file in self._root.glob("*/*/*"):
+            with suppress(FileNotFoundError):  # it was just renamed or deleted
+                used += file.stat().st_size
+        return used
 
 
 @contextmanager
