@@ -142,7 +142,7 @@ SAFEGUARDS = {
         "which the cluster needs",
     ),
     "drains wait for storage": Safeguard(
-        {"rules.disruption.disruption.reason_to_await_gates": nothing},
+        {"rules.admission.reason_to_await_gates": nothing},
         "1+2 plain outside-operator 1 storage,task",
         "has lost its last healthy replica",
     ),
