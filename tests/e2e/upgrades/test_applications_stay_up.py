@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from labkit.firmware import firmware
 from labkit.product import wait_for
 from labkit.traffic import ServiceClient
 from sealab.versions import KUBERNETES, PREVIOUS
@@ -100,11 +101,12 @@ def test_an_upgrade_loses_no_request(here):
 
 
 @pytest.mark.usefixtures("customers")
-def test_a_rolling_reboot_loses_no_request(here):
+def test_a_rolling_reboot_loses_no_request(here, fault):
     before = node_info(here, "bootID")
     on_workers(here, "touch /run/reboot-required")
-    here.apply(document(here, rollout={"reboot": "IfRequired"}))
-    here.told("both workers to reboot", lambda: all(node_info(here, "bootID")[name] != before[name] for name in WORKERS), 900)
+    with firmware(here.site.lab, fault):
+        here.apply(document(here, rollout={"reboot": "IfRequired"}))
+        here.told("both workers to reboot", lambda: all(node_info(here, "bootID")[name] != before[name] for name in WORKERS), 900)
     here.ready(seconds=300)
 
 
