@@ -117,8 +117,7 @@ class StateRecord(Record):
     """True if the registry has copies, and CoreDNS is kept on two hosts. Recorded like `hardened`. Other clusters get it with their
     next change. It has no effect while a host is foreign."""
     safeguards: bool = False
-    """True if control-plane hosts take a first snapshot at once, and get `rules.etcd.safeguards` from commands. Recorded like `hardened`. Other
-    clusters get it with `sealcluster snapshots --schedule`."""
+    """True if `sealcluster snapshots --schedule` has asked for `rules.etcd.safeguards`. Only an adopted cluster goes without them otherwise."""
     protects_hosts: StoredIfSet[bool] = False
     """True if kubelets reserve memory and CPU and delay a shutdown by default (`render.kubeadm.protection`). Recorded like `hardened`."""
     registry_tls: StoredIfSet[str] = ""

@@ -30,6 +30,7 @@ from sealcluster.core.state.keys import RotationRecord
 from sealcluster.core.state.kubeadm import InitRecord
 from sealcluster.core.view import ClusterView
 from sealcluster.engine.keys.keys_of_hosts import Files, Succeeds, with_keys_of_hosts
+from sealcluster.rules.names import SAFEGUARDS_JOB
 from sealcluster.rules.records.creation_flags import Traces, with_recovered_flags
 from sealcluster.rules.records.generations import keys_digest, rotations_served_in, spec_parts
 from sealcluster.rules.registry.distribute_registry import COPY_JOB, REGISTRY_JOB
@@ -140,6 +141,7 @@ def rebuilt_state(name: str, spec: SealClusterSpec, hosts: Mapping[str, HostView
         accepted=spec.dump(),
         adopted=bool(spec.adopt),
         converted=converted,
+        safeguards=bool(spec.adopt) and any(SAFEGUARDS_JOB in facts.journal for facts in (source, *ours.values())),
         pki_created=True,
         backed_up_keys=keys_digest(pki),
         rotation=RotationRecord(IMPORTED, running=True) if rotating(pki) else RotationRecord(),

@@ -98,7 +98,7 @@ def _reason_by_schedule(view: ClusterView, host: HostView) -> str | None:
 
 def _lacks_first_snapshot(view: ClusterView, host: HostView) -> bool:
     """Return whether the host has no snapshot although the cluster is healthy and its applications are installed."""
-    if not view.state.safeguards:
+    if view.adopted and not view.state.safeguards:
         return False
     if host.facts is None or host.facts.snapshots:
         return False

@@ -9,7 +9,6 @@ from sealcluster.core.facts import HostFacts
 from sealcluster.core.state import StateRecord
 from sealcluster.core.state.registry import RegistryTls
 from sealcluster.core.view import ClusterView
-from sealcluster.rules.names import SAFEGUARDS_JOB
 from sealcluster.rules.registry.distribute_registry import COPY_JOB
 from sealcluster.rules.registry.kept_images import KEEP_JOB
 from sealcluster.rules.registry.registry_tls import tls_stage
@@ -61,7 +60,6 @@ FLAGS = {
     "hardened": Flag(created=_has_encryption_keys, recovered=lambda traces: traces.has_own_encryption),
     "balanced": Flag(recovered=lambda traces: traces.marked),
     "redundant": Flag(created=lambda view: view.redundant, recovered=lambda traces: traces.marked or traces.ran(COPY_JOB)),
-    "safeguards": Flag(recovered=lambda traces: traces.marked or traces.ran(SAFEGUARDS_JOB)),
     "protects_hosts": Flag(kept_by_rebuild=True, recovered=lambda traces: traces.marked),
     "keeps_images": Flag(kept_by_rebuild=True, recovered=lambda traces: traces.ran(KEEP_JOB)),
     "registry_tls": Flag(created=tls_stage, recovered=_recovered_tls),

@@ -76,13 +76,13 @@ ETCD_DOWN = no_quorum(CONTROL_PLANE)
         "the first is unhealthy": (no_quorum("m1"), "m2"),
         "the first is in maintenance": (in_maintenance("m1"), "m2"),
         "the first has failed to take one": (failed_snapshot("m1"), "m2"),
-        "the first has none": (snapshots("m1"), "m2"),
+        "the first has none": ([snapshots("m1"), failed_snapshot("m1")], "m2"),
         "the first has diverged": (facts("m1", etcd_divergence="1 its hash differs"), "m2"),
         "the first is being replaced": (treatment("m1", member="1"), "m2"),
         "the first has taken none since its replacement": (ran("m1", NEW_MEMBER_JOB), "m2"),
         "the first has taken one since": ([ran("m1", NEW_MEMBER_JOB), ran("m1", SCHEDULED_JOB)], "m1"),
         "a newer one is being taken": (job("m1", SCHEDULED_JOB), None),
-        "the first round has not ended": ([state(safeguards=True), snapshots("m3")], None),
+        "the first round has not ended": (snapshots("m3"), None),
         "without a healthy member, the highest revision": (ETCD_DOWN, "m3"),
         "not even then from a host that leaves": ([ETCD_DOWN, removed("m3")], "m2"),
         "not even then from a member without its data": ([ETCD_DOWN, started_empty("m3")], "m2"),
@@ -127,7 +127,7 @@ def test_new_keys_wait_for_a_new_snapshot_while_one_can_be_taken(situation, sour
     },
 )
 def test_older_data_never_displace_newer(newest, situation, series):
-    view = cluster(AFTER_A_ROUND, snapshots("m2 m3"), stored(newest, backup(1, DAY)), situation)
+    view = cluster(AFTER_A_ROUND, snapshots("m2 m3"), failed_snapshot("m2 m3"), stored(newest, backup(1, DAY)), situation)
     assert next_backup(view) == (None if series is None else NextBackup("m1", NEWEST["m1"], series, ANY))
 
 

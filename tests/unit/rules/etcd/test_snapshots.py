@@ -74,6 +74,7 @@ from unit.core.situations import (
 NONE, OLD, ASKED, UPDATE = "there is none", "the newest one is old", "it was requested", "the host is about to be updated"
 REQUEST = annotated(SNAPSHOT_ANNOTATION, "now")
 BEFORE_UPDATE = [INSTALLED, outdated("m1")]
+UNFINISHED = node("w1", ready=False)
 EVERY_MINUTE = spec(etcd={"snapshots": {"interval": "1m"}})
 
 
@@ -104,12 +105,13 @@ def has_failed(kind=TAKE):
         "the clock was slightly ahead": (newest(-30), None),
         "the clock was wrong": (newest(-31), OLD),
         "the host is unreachable": ([REQUEST, unreachable("m1")], None),
-        "it joined within the hour": (joined(HOUR - 1), None),
-        "it joined an hour ago": (joined(HOUR), NONE),
-        "it founded the cluster an hour ago": ([facts("m1", journal={}, snapshots=()), ran("m1", INIT_JOB, ago=HOUR)], NONE),
-        "its clock was set back since the join": (joined(-DAY), NONE),
-        "it has just joined a cluster of an earlier release": (joined(0), None),
-        "it has just joined a new cluster": ([joined(0), state(safeguards=True)], NONE),
+        "it joined within the hour": ([joined(HOUR - 1), UNFINISHED], None),
+        "it joined an hour ago": ([joined(HOUR), UNFINISHED], NONE),
+        "it founded the cluster an hour ago": ([facts("m1", journal={}, snapshots=()), ran("m1", INIT_JOB, ago=HOUR), UNFINISHED], NONE),
+        "its clock was set back since the join": ([joined(-DAY), UNFINISHED], NONE),
+        "it has just joined a finished cluster": (joined(0), NONE),
+        "an adopted one": ([joined(0), state(adopted=True)], None),
+        "which has asked for the timer": ([joined(0), state(adopted=True, safeguards=True)], NONE),
         "its member was replaced": ([ran("m1", SCHEDULED_JOB), ran("m1", NEW_MEMBER_JOB)], "its member was replaced"),
         "an attempt has failed since": ([ran("m1", NEW_MEMBER_JOB), ran("m1", TIMER_JOB, outcome="failed")], "its member was replaced"),
         "the timer takes one": (job("m1", TIMER_JOB), "it is being taken"),
@@ -155,7 +157,7 @@ def test_why_a_host_takes_a_snapshot(situation, why):
     },
 )
 def test_ready_waits_for_one_attempt_at_the_first_snapshot(situation, lacks_it, is_awaited):
-    view, m1 = on("m1", state(safeguards=True), situation)
+    view, m1 = on("m1", situation)
     assert ("m1" in without_snapshot(view), ready_waits_for(view, m1)) == (lacks_it, is_awaited)
 
 

@@ -10,7 +10,7 @@ from sealcluster.rules.records.creation_flags import FLAGS, Traces, with_flags_o
 from tables import table
 from unit.core.views import CLUSTER_ID, facts, journal, view
 
-MARKED = {"balanced", "redundant", "safeguards", "protects_hosts"}
+MARKED = {"balanced", "redundant", "protects_hosts"}
 CREATED = {*MARKED, "keeps_images", "ecdsa_keys"}
 
 
@@ -24,7 +24,7 @@ def with_files(*names):
 
 def test_every_switch_of_the_record_is_in_the_table_or_is_known_to_be_no_default():
     switches = {field.name for field in fields(StateRecord) if field.type == "bool"}
-    assert switches - FLAGS.keys() == {"adopted", "converted", "pki_created", "from_backup"}
+    assert switches - FLAGS.keys() == {"adopted", "converted", "pki_created", "from_backup", "safeguards"}
 
 
 @table(
@@ -32,7 +32,7 @@ def test_every_switch_of_the_record_is_in_the_table_or_is_known_to_be_no_default
     {
         "a new cluster": ({}, "keys", {*CREATED, "hardened"}),
         "an earlier release has made its keys": ({}, "", CREATED),
-        "the rebuild of an old cluster": ({"rebuild": "d"}, "", {"balanced", "safeguards"}),
+        "the rebuild of an old cluster": ({"rebuild": "d"}, "", {"balanced"}),
         "the rebuild of a new cluster": ({"rebuild": "d", **dict.fromkeys(CREATED, True)}, "keys", {*CREATED, "hardened"}),
     },
 )
@@ -48,7 +48,6 @@ def test_the_flags_of_an_attempt_of_kubeadm_init(recorded, encryption, flags):
         "our encryption": (facts(), True, {"hardened"}),
         "the mark": (facts(has_protection_mark=True), False, MARKED),
         "a copy of the registry": (facts(journal=journal("registry-copy")), False, {"redundant"}),
-        "a timer": (facts(journal=journal("safeguards")), False, {"safeguards"}),
         "an image cache": (facts(journal=journal("keep-images")), False, {"keeps_images"}),
     },
 )
