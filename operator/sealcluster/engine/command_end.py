@@ -6,17 +6,20 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from sealcluster.api import POWER_ANNOTATION, RequestState, RequestStatus, validate_change
-from sealcluster.api.conditions import ConditionType
+from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.field_errors import FieldError
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.host_view import HostView
-from sealcluster.core.plan import Problem
+from sealcluster.core.plan import PhasePlan, Problem
 from sealcluster.core.view import ClusterView
+from sealcluster.core.waits import Kind
 from sealcluster.engine.records.lost_records import former_cluster
 from sealcluster.phases.backups import copying_backups, renewing_store, saving_keys
 from sealcluster.phases.distribute_registry import copying
+from sealcluster.phases.drift_repair import DriftRepair
 from sealcluster.phases.keep_images import storing_images
 from sealcluster.phases.prune_registry import pruning
+from sealcluster.phases.repair_hosts import RepairHosts
 from sealcluster.rules.disruption.trial import awaits_verdict
 from sealcluster.rules.names import PULL_IMAGES
 from sealcluster.rules.repair.drift_repair import is_dns_undecided
@@ -88,7 +91,17 @@ def immutable_changes(report: Report) -> list[FieldError]:
 def _needs_user(report: Report) -> bool:
     if report.running or not (report.blocked or report.assessment.paused):
         return False
-    return not any(awaits_verdict(report.view, host) for host in report.view.desired_hosts)
+    return not _awaits_repair(report) and not any(awaits_verdict(report.view, host) for host in report.view.desired_hosts)
+
+
+def _awaits_repair(report: Report) -> bool:
+    """Returns True while a repair only waits for time to pass, and all that needs a person is an update. The next command would wait anew."""
+    reasons = {problem.reason for problem in report.problems if problem.terminal}
+    if report.assessment.paused or not reasons <= {Reason.AWAITING_APPROVAL, Reason.OUTSIDE_MAINTENANCE_WINDOW}:
+        return False
+    repairs = (action for name in (DriftRepair.name, RepairHosts.name) for action in report.plans.get(name, PhasePlan()).actions)
+    is_timed = any(action.awaited is not None and action.awaited.kind is Kind.TIME for action in repairs)
+    return is_timed or (report.view.cluster.reachable and is_dns_undecided(report.view))
 
 
 def how_to_clean(view: ClusterView) -> str:

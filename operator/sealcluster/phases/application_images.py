@@ -232,9 +232,7 @@ class ApplicationImages(Phase):
     ) -> Action | None:
         """Return the action that applies, repairs or removes an add-on, or that first installs a tool for it."""
         if verdict.need is Need.NOTHING:
-            if verdict.state is AddOnState.READY and view.leader is not None and must_keep_manifests(view, image.name):
-                return Action(self.name, KEEP, why="an earlier release has not", subject=image.name, housekeeping=True)
-            return None
+            return self._plan_keeping(view, image, verdict)
         waiting_for = REACHABLE_API_SERVER if view.leader is None else wait_for_unreachable_runner(view, image)
         if verdict.need is Need.REMOVE:
             waiting_for = waiting_for or _wait_for_installation(view, image) or self._wait_for_later_removal(view, image)
@@ -262,6 +260,12 @@ class ApplicationImages(Phase):
         if runner is None:
             return action
         return replace(action, host=runner.name, job=add_on_job(image.name))
+
+    def _plan_keeping(self, view: ClusterView, image: ImageInfo, verdict: Verdict) -> Action | None:
+        """Return the action that stores the manifests of a healthy add-on of an earlier release, if that is due."""
+        if verdict.state is AddOnState.READY and view.leader is not None and must_keep_manifests(view, image.name):
+            return Action(self.name, KEEP, why="an earlier release has not", subject=image.name, housekeeping=True)
+        return None
 
     def _wait_for_later_removal(self, view: ClusterView, image: ImageInfo) -> Wait | None:
         """Return the wait for the removal of a later add-on, whose custom resources may need this one's controller."""
