@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 
 from sealcluster.api import SealClusterSpec
+from sealcluster.engine.executor import FENCE
 from sealcluster.phases.backups import backups_finished
 from sealcluster.rules.etcd.safeguards import hosts_needing_safeguards
 from sealcluster.rules.names import SAFEGUARDS_JOB
@@ -80,13 +81,18 @@ class CheckedSimulation(Simulation):
 
     async def assert_new_operator_is_idle(self) -> None:
         """Replace the operator, and check that the new one starts no step on any machine."""
-        if self.last.view.by_operator and hosts_needing_safeguards(self.last.view):
+        lacks_timers = self.last.view.by_operator and bool(hosts_needing_safeguards(self.last.view))
+        if lacks_timers and not self.operators[-1].effects.dead:
             await self.until(lambda report: not hosts_needing_safeguards(report.view))
+            lacks_timers = False
         self.work()
         await self.operators[-1].kill()
         self.start()
         await self.settled()
-        assert self.work(safeguards=True) == {}, "a new operator has nothing to do"
+        started = self.work(safeguards=not lacks_timers)
+        if lacks_timers:  # before it sets them, it shows the hosts its fencing number
+            started = {name: steps for name, steps in started.items() if steps != [FENCE]}
+        assert started == {}, f"a new operator has nothing to do, but has started {started}"
 
     def work(self, *, safeguards: bool = False) -> dict[str, list[str]]:
         """Steps started since the last call, by machine. The one that renews the timers follows every change, so it is only there on request."""

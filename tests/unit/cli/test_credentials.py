@@ -7,6 +7,7 @@ from sealcluster.cli.input.credentials import from_options, merge
 from sealcluster.cli.options import LoginOptions
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.hosts.identity import Identity
+from sealcluster.readers import user_text
 from simulator.model.images import CNI, ROOTFS
 
 
@@ -30,7 +31,7 @@ def test_credentials_are_read_from_files_without_the_newline_of_passwords(tmp_pa
 
 
 def test_a_binary_key_file_is_refused(tmp_path):
-    (tmp_path / "key").write_bytes(b"\xff\xfe")
+    (tmp_path / "key").write_bytes(b"ELF\x02\x01\x00\x00")
     with pytest.raises(TerminalError, match="it is not a text file"):
         from_options(LoginOptions(key=tmp_path / "key"))
 
@@ -54,9 +55,9 @@ def test_only_one_option_can_read_standard_input(cli):
     "words", [("convert", "-f"), ("apply", "-f"), ("plan", "-f"), ("gen", "x", "--masters", "10.0.0.1", "--config-file")]
 )
 def test_a_binary_file_is_refused_by_name(cli, words):
-    (cli.folder / "file").write_bytes(b"\xff\xfe")
+    (cli.folder / "file").write_bytes(b"ELF\x02\x01\x00\x00")
     done = cli(*words, str(cli.folder / "file"))
-    assert (done.code, done.err) == (2, f"sealcluster: reading {cli.folder}/file: it is not a text file\n")
+    assert (done.code, done.err) == (2, f"sealcluster: reading {cli.folder}/file: it is not a text file: {user_text.CONVERT}\n")
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,7 @@ from sealcluster.controller.manager import Manager
 from sealcluster.core.state import StateRecord
 from sealcluster.kube.client import KubeClient
 from simulator.clock import VirtualClock
+from simulator.fake_store import FakeFolder
 
 from .conftest import ModelConnections
 
@@ -22,6 +23,9 @@ class ModelAdapters(ModelConnections):
     """What a manager needs of `wiring.Adapters`, on the same machines."""
 
     clock = VirtualClock()
+
+    def backup_folder(self, _namespace, _name):
+        return FakeFolder()
 
     async def close(self):
         pass

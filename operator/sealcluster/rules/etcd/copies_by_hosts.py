@@ -96,7 +96,10 @@ def timer_warnings(view: ClusterView) -> Iterator[str]:
     for host in view.joined_control_plane:
         if host.facts is not None and host.facts.timer_failure and timer_failed(host):
             yield f"the timer on {host.name} has failed: {host.facts.timer_failure}"
-    if view.adopted or not keeps_copies(view) or not holders(view):
+    if not keeps_copies(view) or not holders(view):
+        return
+    if view.adopted:
+        yield f"{NEEDS_MANAGER}: convert the adopted cluster, so that it has a registry that offers them"
         return
     workers = [view.hosts[name] for name in holders(view)]
     if not offering_hosts(view) and not any(host.foreign for host in view.joined_control_plane):

@@ -183,6 +183,7 @@ FAILED = [ran("m1", TIMER_JOB, outcome="failed"), facts("m1", timer_failure="why
         "it has the newest backup all the same": ([facts("w1", timer_failure="why"), holding("w1", 100)], []),
         "openssl is missing": (facts("m1 w2 w3", lacks_openssl=True), [f"{NEEDS_MANAGER}: install openssl on m1, w2"]),
         "no backups are wanted": ([facts("m1", lacks_openssl=True), OFF], []),
+        "the cluster is adopted": (ADOPTED, [f"{NEEDS_MANAGER}: convert the adopted cluster, so that it has a registry that offers them"]),
         "only a worker has the registry": (
             host_spec("w3", roles=["worker", "registry"]),
             [f"{NEEDS_MANAGER}: give a control-plane host the role registry"],
