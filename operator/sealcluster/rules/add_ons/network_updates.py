@@ -86,7 +86,7 @@ def network_to_approve(view: ClusterView) -> Iterator[str]:
 
 
 def is_out_of_order(view: ClusterView, image: ImageInfo) -> bool:
-    """Return True if the pod network is half applied, has lost objects, or works on no host, so that its update cannot wait for a window.
+    """Return True if the pod network is half applied, has lost objects for good, or works on no host: its update cannot wait for a window.
 
     A fault of some hosts is not enough: the update would restart the network on all the others.
     """
@@ -94,7 +94,7 @@ def is_out_of_order(view: ClusterView, image: ImageInfo) -> bool:
     if record is not None and record.rc != 0:
         return True
     facts = current_facts(view, image.name)
-    if facts is not None and facts.missing:
+    if facts is not None and facts.missing and not facts.keeps_manifests:
         return True
     nodes = view.cluster.nodes
     failing = view.network.broken_on.union(view.network.without_agent if view.network.faults else ())

@@ -83,6 +83,7 @@ def faulty(*names):
     return {"network": NetworkVerdict(faults=("a fault",), broken_on=frozenset(names))}
 
 
+RESTORABLE = AddOnFacts(0.0, missing=("ServiceAccount a",), keeps_manifests=True)
 NOT_READY = {"node": {"ready": False}}
 APPROVAL, WINDOW = Reason.AWAITING_APPROVAL, Reason.OUTSIDE_MAINTENANCE_WINDOW
 
@@ -98,6 +99,7 @@ APPROVAL, WINDOW = Reason.AWAITING_APPROVAL, Reason.OUTSIDE_MAINTENANCE_WINDOW
         "no Node is Ready": ([CLOSED, {"m1": NOT_READY, "w1": NOT_READY}], None),
         "its last change has failed": ([CLOSED, {"state": applied(MESH, rc=1)["state"]}], None),
         "an object is gone": ([CLOSED, {"cluster": {"add_ons": {"flannel": AddOnFacts(0.0, missing=("DaemonSet a",))}}}], None),
+        "a repair can bring it back": ([CLOSED, {"cluster": {"add_ons": {"flannel": RESTORABLE}}}], WINDOW),
         "no fault replaces the approval": ([MANUAL, faulty("m1", "w1")], APPROVAL),
     },
 )
