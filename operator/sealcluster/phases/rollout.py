@@ -72,7 +72,7 @@ from sealcluster.rules.kubeadm.kubernetes_versions import describe_versions_ahea
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
 from sealcluster.rules.network.control_plane_address import address_job, service_runs
 from sealcluster.rules.network.hosts_file import api_address, hosts_file_written
-from sealcluster.rules.preflight.again import wait_before_boot
+from sealcluster.rules.preflight.again import wait_before_boot, wait_before_upgrade
 from sealcluster.rules.registry.pull_container_images import pulled, pulled_or_failed
 from sealcluster.rules.removal.local_volumes import keeps_its_pods
 from sealcluster.rules.rollout import flag_check
@@ -314,7 +314,7 @@ class Rollout(Phase):
         if script is not None and _precedes_update(host, script):
             return self._user_script_action(host, script)
         if gets_new_files and needs_kubeadm(view, host):
-            waiting_for = None if pulled(view, host) else waits.ITS_CONTAINER_IMAGES
+            waiting_for = wait_before_upgrade(view, host) if pulled(view, host) else waits.ITS_CONTAINER_IMAGES
             return Action(self.name, UPGRADE, host.name, why=BEGUN, waiting_for=waiting_for, job=UPGRADE_JOB)
         files_may_cure = gets_new_files and host.is_control_plane and has_failing_runtime(host)  # its settings wait for that cure
         if needs_settings(view, host) and settings_stored(view, host) and not files_may_cure:

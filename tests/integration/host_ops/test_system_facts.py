@@ -63,3 +63,10 @@ async def test_a_rule_against_a_loaded_module_is_found_on_a_joined_host_unless_t
     write(m1, "/sys/module/veth/uevent", "")
     write(m1, "/etc/modprobe.d/cis.conf", "install veth /bin/false\ninstall overlay /bin/false\n")
     assert (await m1.port_.facts(FactsQuery(fitness=True))).modules_forbidden == {"overlay": ("/etc/modprobe.d/cis.conf:2",)}
+
+
+async def test_such_a_rule_means_nothing_in_a_container_whose_host_loads_the_modules(m1):
+    write(m1, "/run/systemd/container", "lxc\n")
+    write(m1, "/sys/module/overlay/initstate", "live\n")
+    write(m1, "/etc/modprobe.d/cis.conf", "install overlay /bin/false\n")
+    assert not (await m1.port_.facts(FactsQuery(fitness=True))).modules_forbidden

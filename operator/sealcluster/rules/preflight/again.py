@@ -4,6 +4,7 @@ A running host hides many faults until its services start anew. So an update, a 
 """
 
 from sealcluster.core.host_view import HostView
+from sealcluster.core.journal_steps import UPGRADE_JOB
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait, for_person
 from sealcluster.rules.preflight.checks import checks_of
@@ -17,6 +18,8 @@ _OF_KERNEL = frozenset(
     {"kernel", "kernel-modules", _FORBIDDEN, "namespaces", "cgroup-controllers", "swap", "ipvs-kube-proxy", "ipvs-lvscare"}
 )
 """The checks of the kernel that runs. A reboot may be their cure."""
+_OF_IMAGES = frozenset({"tools", "writable", "leftover-flags"})
+"""Those of `_OF_FILES` whose result depends on the spec's images."""
 _OF_JOIN = frozenset({"cpu", "memory", "cgroup", "kubeadm-tools", "journal", ETCD_ROOM})
 """The checks of what only a join needs."""
 
@@ -33,6 +36,12 @@ def unfit_for_boot(view: ClusterView, host: HostView) -> list[Check]:
     return _failed(view, host, _OF_FILES | {_FORBIDDEN} if is_in_a_file else _OF_FILES)
 
 
+def unfit_for_repair(view: ClusterView, host: HostView) -> list[Check]:
+    """Return what would fail after a boot with the images that the host has. What an update that waits needs does not count."""
+    ignored = _OF_IMAGES if host.name in view.updates.outdated else frozenset()
+    return [check for check in unfit_for_boot(view, host) if check.id not in ignored]
+
+
 def unfit_for_modules(view: ClusterView, host: HostView, modules: frozenset[str]) -> list[Check]:
     """Return the failed checks that name one of these kernel modules."""
     return [check for check in _failed(view, host, frozenset({"kernel-modules", _FORBIDDEN})) if modules.intersection(check.value.split())]
@@ -46,6 +55,11 @@ def wait_before_join(view: ClusterView, host: HostView) -> Wait | None:
 def wait_before_boot(view: ClusterView, host: HostView) -> Wait | None:
     """Return the wait of a host that would not work after a boot."""
     return _wait(host, unfit_for_boot(view, host))
+
+
+def wait_before_upgrade(view: ClusterView, host: HostView) -> Wait | None:
+    """Return that wait for a drained host, whose scripts have not cured it. An upgrade that has begun is brought to its end."""
+    return None if host.unfinished(UPGRADE_JOB) else wait_before_boot(view, host)
 
 
 def _wait(host: HostView, failed: list[Check]) -> Wait | None:

@@ -45,7 +45,9 @@ def check_disks(view: ClusterView, host: HostView, facts: HostFacts, registry_mi
     """Check that /var/lib, and the directories for data that have file systems of their own, have room for an installation."""
     is_registry_host = any(other.name == host.name for other in view.registry_hosts)
     room = {**OWN_DISKS_MIB, DATA: MIN_FREE_MIB + (registry_mib if is_registry_host else 0)}
-    if host.is_control_plane and host.is_blank:
+    if not host.is_blank:  # an update writes few logs, and many boards keep all of theirs in 50 MiB of memory
+        room[LOGS] = 1
+    elif host.is_control_plane:
         room[LOGS] += audit_log_mib(view.spec.kubeadm.api_server_flags)
     return check_room(view, host, facts, room)
 

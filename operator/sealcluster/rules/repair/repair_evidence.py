@@ -14,7 +14,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.repair.symptoms import KUBELET, RUNTIME, Part, Symptom
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption.disruption import reason_to_keep_quorum
-from sealcluster.rules.preflight.again import unfit_for_boot
+from sealcluster.rules.preflight.again import unfit_for_repair
 from sealcluster.rules.registry.registry_tls import pull_service
 from sealcluster.rules.repair.diagnosis import has_wrong_clock
 
@@ -87,7 +87,7 @@ def doubts(view: ClusterView, host: HostView, symptoms: Sequence[Symptom], *, re
     if has_wrong_clock(view, host):
         yield "its clock is wrong, so it might trust no certificate afterwards"
     yield from _doubts_about_units(host.facts, symptoms)
-    yield from (check.message for check in unfit_for_boot(view, host))
+    yield from (check.message for check in unfit_for_repair(view, host))
     yield from _doubts_about_api(view, host, host.facts)
     if not reaches_a_registry(view, host):
         yield "no registry could give it its images again"

@@ -20,14 +20,15 @@ from sealcluster.rules.adoption.conversion import needs_preparation
 from sealcluster.rules.disruption.disruption import third_member
 from sealcluster.rules.etcd.quota import quota_too_low, raise_unfinished
 from sealcluster.rules.etcd.versions import missing_patches
-from sealcluster.rules.hosts.host_scripts import due_scripts, unusable_scripts
+from sealcluster.rules.hosts.host_scripts import due_host_scripts, due_scripts, unusable_scripts
 from sealcluster.rules.hosts.operating_system import reason_for_os_work
 from sealcluster.rules.kubeadm.kubeadm_inputs import patches
-from sealcluster.rules.kubeadm.kubelet_settings import settings_error
+from sealcluster.rules.kubeadm.kubelet_settings import effective_setting, settings_error
 from sealcluster.rules.kubeadm.kubernetes_versions import needs_kubeadm, reason_not_to_roll_back, upgrade_interrupted
 from sealcluster.rules.names import running_job
 from sealcluster.rules.preflight.again import unfit_for_boot, unfit_for_update
 from sealcluster.rules.preflight.checks import check_cgroups
+from sealcluster.rules.preflight.disk import kubelet_settings_of_image
 from sealcluster.rules.records.running_spec import needs_running_spec
 from sealcluster.rules.repair.drift_repair import COPIES, edited_manifests
 from sealcluster.rules.rollout import flag_check
@@ -85,17 +86,26 @@ def _unmet_requirements(view: ClusterView, host: HostView, phase: str) -> Iterat
 def _failed_preflight(view: ClusterView, host: HostView, phase: str) -> Iterator[Problem]:
     """Yield a problem for each change of the host after which its services or its pods would not start again.
 
-    A script that is due may be the cure, so the checks follow it. So may a reboot, for the checks of the kernel.
+    A script that runs first may be the cure, so the checks follow it. So may a reboot or the task, for the checks of the kernel.
     """
-    if due_scripts(view, host):
+    task_comes_first = host.name not in view.updates.outdated and not needs_settings(view, host)
+    if due_host_scripts(view, host) or (task_comes_first and due_scripts(view, host)):
         return
     reboots = reason_for_os_work(view, host) is not None
     refusal = f"{host.name} is not updated or rebooted"
     for check in unfit_for_boot(view, host) if reboots else unfit_for_update(view, host):
         yield Problem(check.reason, f"{refusal}: {check.message}", host.name, phase, check.remedy)
-    if needs_drain(view, host):  # other settings of the kubelet may name another directory
+    if needs_drain(view, host) or (host.was_control_plane and not _moves_its_logs(view, host)):  # settings replace its static pods
         lacking = (symptom for symptom in host.symptoms if symptom.part is Part.DIRECTORY)
         yield from (Problem(Reason.DISK_FULL, f"{refusal}: {each.text}", host.name, phase, each.remedy) for each in lacking)
+
+
+def _moves_its_logs(view: ClusterView, host: HostView) -> bool:
+    """Return True if the spec's settings end the host's lack of directories, because they name another one for the logs of pods."""
+    assert host.facts is not None
+    failing = host.facts.directory_failure.partition(": ")[0]
+    wanted = str(effective_setting(view, host, "podLogsDir", kubelet_settings_of_image(view)) or "/var/log/pods")
+    return failing not in ("", "/var/lib/kubelet/pods", wanted.rstrip("/"))
 
 
 def _impossible_rollback(view: ClusterView, phase: str) -> Iterator[Problem]:

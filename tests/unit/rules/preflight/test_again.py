@@ -3,23 +3,27 @@
 from sealcluster.core.facts import Disk, EtcdDatabase, EtcdFacts, ServiceAdditions
 from sealcluster.core.images.builtin import RECIPE
 from sealcluster.core.images.needs import MODULES, POLICY_AGENT_MODULES, Needs
+from sealcluster.core.journal_steps import UPGRADE_JOB
 from sealcluster.core.repair.symptoms import Part, Symptom
 from sealcluster.rules.add_ons.host_needs import check_joined_hosts
-from sealcluster.rules.preflight.again import wait_before_boot, wait_before_join
+from sealcluster.rules.preflight.again import wait_before_boot, wait_before_join, wait_before_upgrade
 from sealcluster.rules.preflight.checks import checks_of
+from sealcluster.rules.repair.repair_evidence import doubts
 from sealcluster.rules.rollout.obstacles import obstacles_to_updates
 from tables import table
-from unit.rules.installed import BLANK, INSTALLED, OUTDATED, UNCONFIGURED, application, ask, kubernetes, refusal_of, view_of
+from unit.rules.installed import BLANK, INSTALLED, OUTDATED, STARTED, UNCONFIGURED, application, ask, kubernetes, refusal_of, view_of
 
 IMAGE = kubernetes(labels={MODULES: "overlay", RECIPE: "6"})
 BUILT_IN = {"images": (IMAGE,)}
 REBOOTS = {"reboot_required": True}
 SCRIPT = {"spec": {"hostScripts": [{"name": "fix", "script": "true"}]}}
+TASK = {"spec": {"rollout": {"task": {"configMapKeyRef": {"name": "os", "key": "k"}}}}, "config_texts": {("ConfigMap", "os", "k"): "true"}}
 NOEXEC = {"noexec": ("/var/lib/sealos",)}
 NO_MODULE = {"modules_missing": frozenset({"overlay"})}
 HARDENED = {"modules_forbidden": {"overlay": ("/etc/modprobe.d/cis.conf:3",)}}
 LOCKED = {"modules_forbidden": {"overlay": ("kernel.modules_disabled",)}}
-FULL_LOGS = {"symptoms": (Symptom(Part.DIRECTORY, "", "/var/log/pods is full", ""),)}
+FULL_LOGS = {"symptoms": (Symptom(Part.DIRECTORY, "", "/var/log/pods is full", ""),), "directory_failure": "/var/log/pods: full"}
+LOG_DISK_IN_MEMORY = {"disks": {"/var/lib": Disk(40_000, 30_000), "/var/log": Disk(47, 30)}}
 OLD_FLAG = {"additions": ServiceAdditions("/etc/default/kubelet", {"container-runtime": ""})}
 
 
@@ -32,6 +36,9 @@ OLD_FLAG = {"additions": ServiceAdditions("/etc/default/kubelet", {"container-ru
         "a disk was mounted with noexec": (OUTDATED | NOEXEC, {}, "noexec"),
         "that also stops new settings": (UNCONFIGURED | NOEXEC, {}, "noexec"),
         "a script may cure it": (OUTDATED | NOEXEC, SCRIPT, ""),
+        "so may the task": (NOEXEC, TASK, ""),
+        "but it would run after the upgrade": (OUTDATED | NOEXEC, TASK, "noexec"),
+        "or after the settings": (UNCONFIGURED | NOEXEC, TASK, "noexec"),
         "the host is not converted": (OUTDATED | NOEXEC | {"entry": {"foreign": True}}, {}, ""),
         "the kubelet would get a flag that it lacks": (OUTDATED | OLD_FLAG, {}, "--container-runtime"),
         "a drop-in starts a missing binary": (REBOOTS | {"additions": ServiceAdditions(broken_drop_ins=("/a.conf",))}, {}, "/a.conf"),
@@ -44,6 +51,7 @@ OLD_FLAG = {"additions": ServiceAdditions("/etc/default/kubelet", {"container-ru
         "the reboot may end the lock on modules": (REBOOTS | LOCKED, {}, ""),
         "the log disk is full": (REBOOTS | FULL_LOGS, {}, "/var/log/pods"),
         "new settings may name another one": (UNCONFIGURED | FULL_LOGS, {}, ""),
+        "the log disk has always been small": (OUTDATED | LOG_DISK_IN_MEMORY, {}, ""),
         "only a join needs more memory": (OUTDATED | {"memory_mib": 500}, {}, ""),
     },
 )
@@ -51,6 +59,52 @@ def test_what_stops_an_update_or_a_reboot(host, situation, named):
     view = view_of(BUILT_IN, {"spec": {"rollout": {"reboot": "IfRequired"}}}, {"w1": host}, situation)
     refusals = [problem.message for problem in obstacles_to_updates(view, [view.hosts["w1"]], "rollout")]
     assert [named in message for message in refusals] == ([True] if named else [])
+
+
+def logs_in(directory):
+    return {"spec": {"kubeadm": {"kubelet": {"podLogsDir": directory}}}}
+
+
+@table(
+    "host, situation, is_held",
+    {
+        "its new static pods would get no directory": (FULL_LOGS, {}, True),
+        "the settings name that directory": (FULL_LOGS, logs_in("/var/log/pods/"), True),
+        "they name another one": (FULL_LOGS, logs_in("/srv/pods"), False),
+        "they return to the default": (FULL_LOGS | {"directory_failure": "/srv/pods: full"}, {}, False),
+        "the disk for data is full": (FULL_LOGS | {"directory_failure": "/var/lib/kubelet/pods: full"}, logs_in("/srv/pods"), True),
+        "there is room": ({}, {}, False),
+    },
+)
+def test_new_settings_replace_no_control_plane_that_could_not_start_again(host, situation, is_held):
+    view = view_of(BUILT_IN, {"m1": UNCONFIGURED | host}, situation)
+    assert any(obstacles_to_updates(view, [view.hosts["m1"]], "rollout")) is is_held
+
+
+@table(
+    "host, is_held",
+    {
+        "it is fit": ({}, False),
+        "its scripts have not cured it": (OLD_FLAG, True),
+        "its upgrade has begun": (OLD_FLAG | {"ran": {UPGRADE_JOB: STARTED}}, False),
+    },
+)
+def test_a_drained_host_is_not_upgraded_into_a_fault(host, is_held):
+    assert (ask(wait_before_upgrade, "w1", BUILT_IN, {"w1": host}) is not None) is is_held
+
+
+@table(
+    "host, is_doubted",
+    {
+        "only the update that waits lacks a flag": (OUTDATED | OLD_FLAG, False),
+        "the version that runs lacks it": (OLD_FLAG, True),
+        "no version starts from that disk": (OUTDATED | NOEXEC, True),
+    },
+)
+def test_a_repair_asks_what_the_running_images_need_for_a_boot(host, is_doubted):
+    view = view_of(BUILT_IN, {"w1": host})
+    found = doubts(view, view.hosts["w1"], (), rebuilds=False)
+    assert any("--container-runtime" in doubt or "noexec" in doubt for doubt in found) is is_doubted
 
 
 @table("host, waits", {"it is fit": ({}, False), "its script has forbidden a module": (HARDENED, True)})

@@ -355,8 +355,8 @@ if [ -n "$WANT_FITNESS" ]; then
 		section module-obstacles "$module"
 		module_obstacles "$module" 2>/dev/null
 	done
-	# A rule that is newer than the module's loading takes effect at the next boot.
-	[ -z "$loaded" ] || ! refusing_rules "($loaded)" >/dev/null || for module in $(printf '%s' "$loaded" | tr '|' ' '); do
+	# A rule that is newer than the module's loading takes effect at the next boot. A container's modules are loaded by its host.
+	[ -z "$loaded" ] || [ -e "$R/run/systemd/container" ] || ! refusing_rules "($loaded)" >/dev/null || for module in $(printf '%s' "$loaded" | tr '|' ' '); do
 		section module-obstacles "$module"
 		refusing_rules "$module"
 	done
