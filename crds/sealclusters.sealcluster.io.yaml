@@ -2176,9 +2176,9 @@ spec:
                 properties:
                   admission:
                     default: true
-                    description: 'Whether to create a pod in the namespace default as a dry run, once a minute and before
-                      each drain. Admission webhooks see that request. With false, drains also begin while evicted pods could
-                      not return. Default: true.'
+                    description: 'Whether to create a pod as a dry run: in the namespace default once a minute, and before
+                      a drain also in those of the host''s pods. Admission webhooks see these requests. With false, drains
+                      also begin while evicted pods could not return. Default: true.'
                     type: boolean
                   services:
                     default: true

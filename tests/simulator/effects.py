@@ -426,8 +426,8 @@ class _CountedWorkload:
     async def lease_refusal(self, name: str) -> str:
         return await self._effects.read(lambda: self._inner.lease_refusal(name))
 
-    async def pod_refusal(self) -> str:
-        return await self._effects.read(self._inner.pod_refusal)
+    async def pod_refusal(self, namespace: str) -> str:
+        return await self._effects.read(lambda: self._inner.pod_refusal(namespace))
 
     async def write_canary(self, version: str, ports: tuple[int, ...], api_port: int) -> str:
         """Write without counting a crash point: it recurs for ever, and no record or later step depends on it."""

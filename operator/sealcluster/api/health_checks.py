@@ -8,8 +8,8 @@ class HealthChecks(ApiModel):
     """Which health checks run through the cluster's API. A check that is off never changes Ready."""
 
     admission: Flag = True
-    """Whether to create a pod in the namespace default as a dry run, once a minute and before each drain. Admission webhooks see that request.
-    With false, drains also begin while evicted pods could not return."""
+    """Whether to create a pod as a dry run: in the namespace default once a minute, and before a drain also in those of the host's pods.
+    Admission webhooks see these requests. With false, drains also begin while evicted pods could not return."""
 
     services: Flag = True
     """Whether to check that kube-proxy on each host follows changes of Services. For that, an operator changes a port of the Service

@@ -22,7 +22,7 @@ import logging
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
-from sealcluster.api import ACKNOWLEDGE_DATA_ANNOTATION, ACKNOWLEDGE_LOST_ANNOTATION, SealClusterSpec
+from sealcluster.api import ACCEPT_UNAVAILABLE_ANNOTATION, ACKNOWLEDGE_DATA_ANNOTATION, ACKNOWLEDGE_LOST_ANNOTATION, SealClusterSpec
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.plan import Action, PhasePlan, Problem
@@ -500,7 +500,8 @@ class Engine:
 
 def _causes_of_retry(desired: Desired) -> tuple[object, ...]:
     """Return the parts of the desired state whose change may let a failed action succeed."""
-    return desired.generation, desired.retry, desired.deleting, desired.annotations.get(ACKNOWLEDGE_DATA_ANNOTATION)
+    answers = map(desired.annotations.get, (ACKNOWLEDGE_DATA_ANNOTATION, ACCEPT_UNAVAILABLE_ANNOTATION))
+    return desired.generation, desired.retry, desired.deleting, *answers
 
 
 def _without_housekeeping(plans: Mapping[str, PhasePlan]) -> dict[str, PhasePlan]:

@@ -54,6 +54,7 @@ class Scheduler:
         self.running: dict[str, Action] = {}
         self.progress: dict[str, str] = {}
         """The last progress line of each action, by queue."""
+        self._replicas_wanted: dict[str, dict[str, int]] = {}
         self.blocked: set[str] = set()
         """Hosts with an orphaned job that kept an action from starting."""
         self.fenced: Fenced | None = None
@@ -251,6 +252,7 @@ class Scheduler:
             remember_differences,
             observer.hosts.note_last_replicas,
             observer.budgets.evict,
+            self._replicas_wanted,
         )
 
 

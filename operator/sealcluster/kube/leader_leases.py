@@ -66,10 +66,10 @@ async def lease_refusal(client: KubeClient, name: str) -> str:
     return ""
 
 
-async def pod_refusal(client: KubeClient) -> str:
+async def pod_refusal(client: KubeClient, namespace: str) -> str:
     """Create a pod as a dry run, and return the API server's error; empty if it admits the pod, or if a policy denies it."""
     try:
-        await client.create(PODS, _ORDINARY_POD, "default", dry_run=True)
+        await client.create(PODS, _ORDINARY_POD, namespace, dry_run=True)
     except (Conflict, NotFound, Refused):  # admission has come to a decision, so it works
         return ""
     except Unavailable as error:

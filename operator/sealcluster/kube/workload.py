@@ -142,9 +142,9 @@ class KubeWorkload:
         transport, _ = await self._session()
         return KubeClient(transport, server=_url(endpoint), timeout=REQUEST_SECONDS, attempts=2, retry_timeout=REQUEST_SECONDS)
 
-    async def pod_refusal(self) -> str:
+    async def pod_refusal(self, namespace: str) -> str:
         """Return the error with which the API server fails to admit a new pod; empty if it does not."""
-        return await self._call(pod_refusal, attempts=1, seconds=ADMISSION_SECONDS)
+        return await self._call(lambda client: pod_refusal(client, namespace), attempts=1, seconds=ADMISSION_SECONDS)
 
     async def write_canary(self, version: str, ports: tuple[int, ...], api_port: int) -> str:
         """Create, change or delete the canary Service, and return why that is refused; empty if it is not."""

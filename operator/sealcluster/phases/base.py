@@ -183,6 +183,8 @@ class Context:
     """Record the workloads that lose their last pod in a host's drain. People read that too."""
     evicting: asyncio.Lock
     """A drain holds it from its look at the workloads until it has evicted their pods."""
+    replicas_wanted: dict[str, dict[str, int]]
+    """How many pods the workloads had whose last one a drain keeps, by the host and that pod's UID. A custom controller does not tell."""
 
 
 class Phase(ABC):

@@ -462,11 +462,11 @@ async def test_a_dead_webhook_refuses_the_test_pod_and_a_policy_does_not(workloa
     hook |= {"sideEffects": "None", "admissionReviewVersions": ["v1"]}
 
     async def names_the_webhook() -> bool:
-        return "dead.example.com" in await workload.pod_refusal()
+        return "dead.example.com" in await workload.pod_refusal("default")
 
     if await client.find(ACCOUNTS, "default", "default") is None:
         await client.create(ACCOUNTS, {"metadata": {"name": "default"}}, "default")
-    assert await workload.pod_refusal() == ""
+    assert await workload.pod_refusal("default") == ""
     assert [pod async for pod in client.pages(PODS, "default", labels="app=sealcluster-test")] == []
     async with AsyncExitStack() as cleanup:
         on_node = {"nodeName": "unadmitted", "containers": [{"name": "shop", "image": "shop:1"}]}
@@ -474,7 +474,7 @@ async def test_a_dead_webhook_refuses_the_test_pod_and_a_policy_does_not(workloa
         cleanup.push_async_callback(client.delete, PODS, "stranded", "default", at_once=True)
         await client.create(quotas, {"metadata": {"name": "none"}, "spec": {"hard": {"pods": "0"}}}, "default")
         cleanup.push_async_callback(client.delete, quotas, "none", "default")
-        assert await workload.pod_refusal() == ""
+        assert await workload.pod_refusal("default") == ""
         await client.create(hooks, {"metadata": {"name": "dead"}, "webhooks": [hook]})
         cleanup.push_async_callback(client.delete, hooks, "dead")
         await eventually(names_the_webhook, "the refusal")

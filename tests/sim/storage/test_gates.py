@@ -175,7 +175,7 @@ def test_an_idle_cluster_reads_neither_volumes_nor_gates(monkeypatch, gates):
         calls["leases"] += 1
         return await leader_leases(workload)
 
-    async def counted_dry_run(_workload):
+    async def counted_dry_run(_workload, _namespace):
         calls["dry runs"] += 1
         return ""
 

@@ -112,6 +112,18 @@ def test_a_daemon_set_that_fails_on_the_first_updated_worker_stops_the_rollout_u
     simulate(cluster(*HOSTS), scenario)
 
 
+@pytest.mark.parametrize("rollout", [{}, {"gates": [{"builtIn": "Applications", "settle": "6m"}]}], ids=["by default", "a long settle"])
+def test_a_pod_that_crashes_once_and_then_works_stops_no_rollout(rollout):
+    async def scenario(sim):
+        await sim.settled()
+        await install(sim, Application("db", 1, "StatefulSet", pinned_to="w1", start=20, crashes_once=True), "w1")
+        await asyncio.sleep(6 * MINUTE)
+        await sim.apply(with_script("true", rollout=rollout))
+        assert not any(report.blocked for report in sim.operators[-1].reports)
+
+    simulate(cluster(*HOSTS), scenario)
+
+
 @pytest.mark.thorough
 def test_a_pod_that_crashes_within_its_min_ready_seconds_never_counts():
     async def scenario(sim):

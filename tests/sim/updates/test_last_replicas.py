@@ -19,8 +19,8 @@ HOSTS = ("m1", "w1", "w2")
 WITHOUT_W2 = partial(cluster, "m1", "w1")
 
 
-async def stalled(sim, spec):
-    sim.submit(spec)
+async def stalled(sim, spec, **more):
+    sim.submit(spec, **more)
     generation = sim.desired.generation
     report = await sim.until(lambda report: report.view.generation == generation and report.blocked, 20 * MINUTE)
     assert report.conditions[C.STALLED].reason is Reason.DRAIN_BLOCKED
@@ -80,14 +80,21 @@ def test_one_acceptance_lets_the_last_pod_go(edit):
 
 
 @pytest.mark.thorough
-@table("edit", {"a maintenance": in_maintenance, "a removal": WITHOUT_W2})
-def test_a_drain_that_failing_replicas_have_stopped_gives_way_to_their_cure(edit):
+@table(
+    "edit, annotations",
+    {
+        "a maintenance": (in_maintenance, {}),
+        "a removal": (WITHOUT_W2, {}),
+        "beside an old acceptance": (in_maintenance, {ACCEPT_UNAVAILABLE_ANNOTATION: "w123456"}),
+    },
+)
+def test_a_drain_that_failing_replicas_have_stopped_gives_way_to_their_cure(edit, annotations):
     async def scenario(sim):
         await sim.settled()
         sim.machine("w1").files.write(FAULT, b"")
         apps = await install(sim, shop := Application("shop", fails_on=is_broken), "w2", "w2")
-        await stalled(sim, edit())
-        await sim.apply(edit(hostScripts=[{"name": "tune", "script": CURES}]), 20 * MINUTE)
+        await stalled(sim, edit(), annotations=annotations)
+        await sim.apply(edit(hostScripts=[{"name": "tune", "script": CURES}]), 20 * MINUTE, annotations=annotations)
         await asyncio.sleep(MINUTE)
         apps.catch_up()
         assert (apps.working(shop), {pod.node for pod in apps.pods}) == (2, {"w1"})
@@ -119,5 +126,22 @@ def test_two_workers_that_are_drained_at_once_keep_a_pod_of_each_workload(rollou
         apps.add(Application("right", 2, "Database", start=70), "w2", "w2")
         await sim.apply(with_script("sleep 30", HOSTS, rollout | {"maxUnavailable": 2}), 30 * MINUTE)
         assert not any(report.blocked for report in sim.operators[-1].reports)
+
+    simulate(cluster(*HOSTS), scenario)
+
+
+@pytest.mark.thorough
+def test_an_acceptance_frees_a_maintenance_that_has_given_way_to_an_update_which_waits():
+    spec = in_maintenance(hostScripts=[{"name": "tune", "script": "true"}], rollout={"approval": "Manual"})
+
+    async def scenario(sim):
+        await sim.settled()
+        await install(sim, Application("shop", fails_on=lambda machine: machine.name == "w1"), "w2", "w2")
+        sim.submit(spec)
+        report = await sim.until(lambda report: any(each.problem.terminal for each in report.view.failures.values()), 20 * MINUTE)
+        (failure,) = report.view.failures.values()
+        await sim.until(lambda _report: not sim.kube.nodes["w2"].cordoned, MINUTE)
+        sim.submit(spec, annotations={ACCEPT_UNAVAILABLE_ANNOTATION: str(failure.problem.remedy).rpartition("=")[2]})
+        await sim.until(lambda report: report.view.state.inventory["w2"].drained, 5 * MINUTE)
 
     simulate(cluster(*HOSTS), scenario)

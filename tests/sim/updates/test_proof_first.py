@@ -159,6 +159,24 @@ def test_an_upgrade_drains_nothing_while_no_pod_is_admitted(is_reported):
     simulate(spec, scenario)
 
 
+def test_a_host_is_not_drained_while_a_dead_webhook_refuses_pods_in_the_namespace_of_one_of_its_own():
+    async def scenario(sim):
+        await sim.settled()
+        apps = sim.workloads.applications = Applications(sim.model, sim.kube)
+        apps.add(shop := Application("shop", 1, namespace="web"), "w2")
+        sim.kube.namespace_refusals["web"] = DEAD_WEBHOOK
+        sim.submit(cluster("m1", "w1", "w2", "w3", hostScripts=[{"name": "tune", "script": "true"}]))
+        await asyncio.sleep(400)
+        apps.catch_up()
+        assert (apps.working(shop), cordoned(sim)) == (1, [])
+        for words in ("w2 is not drained", "namespace web", "pods.policy.example", "healthChecks.admission"):
+            assert words in sim.last.conditions["Stalled"].message
+        sim.kube.namespace_refusals.clear()
+        await sim.settled(600)
+
+    simulate(cluster("m1", "w1", "w2", "w3"), scenario)
+
+
 def test_a_maintenance_and_a_removal_wait_for_admission_until_a_person_turns_the_check_off():
     async def scenario(sim):
         await sim.settled()

@@ -56,6 +56,9 @@ class Application:
     """Seconds after which a failing pod crashes."""
     is_spread: bool = False
     """True if an anti-affinity forbids two of its pods on one Node."""
+    crashes_once: bool = False
+    """True if each pod crashes while it starts, and then works."""
+    namespace: str = "default"
     promised: int = 0
     """The most pods that worked when a drain of the present rollout began."""
 
@@ -134,7 +137,7 @@ class Applications:
             if app.replicas > 1 and app.kind != "Job" and self._works(pod) and self.working(app) == 1:
                 self._outages.append((pod, self._places(app) - {pod.node}))
             self._remove(pod)
-            if not self._kube.pod_refusal:
+            if not self._kube.refusal_in(app.namespace):
                 self.pods.append(self._new_pod(app, moved_from=pod.moved_from if pod.moved_from == pod.node else ""))
             self.catch_up()
         return False
@@ -148,8 +151,8 @@ class Applications:
         unready = [pod for pod in self.pods if pod.app.name == workload["metadata"]["name"] and self._ready_since(pod) is None]
         if crashed := next((pod for pod in unready if self._has_crashed(pod)), None):
             return PodProblem(f"the pod {crashed.name} keeps crashing (exit code 1): {ERROR}")
-        if self._kube.pod_refusal and not unready:
-            return PodProblem(f"no pod can be created: {self._kube.pod_refusal}")
+        if (refusal := self._kube.refusal_in(workload["metadata"]["namespace"])) and not unready:
+            return PodProblem(f"no pod can be created: {refusal}")
         pending = next((pod for pod in unready if not pod.node), None)
         return PodProblem(f"the pod {pending.name} cannot be scheduled: no Node fits", is_error=False) if pending else None
 
@@ -178,7 +181,7 @@ class Applications:
             app.replicas = max(1, len(own) + len(places))
         for pod in own[app.replicas :]:
             self._remove(pod)
-        if not self._kube.pod_refusal:
+        if not self._kube.refusal_in(app.namespace):
             self.pods += [self._new_pod(app, node) for node in places]
 
     def outages(self, report: Report) -> Iterator[str]:
@@ -263,7 +266,8 @@ class Applications:
         return not pod.fails and self._ready_since(pod) is not None
 
     def _has_crashed(self, pod: Replica) -> bool:
-        return pod.fails and self._model.now() - pod.started >= pod.app.runs_for
+        is_due = pod.fails and self._model.now() - pod.started >= pod.app.runs_for
+        return is_due or (pod.app.crashes_once and bool(pod.boot))
 
     def _ready_since(self, pod: Replica) -> float | None:
         age = self._model.now() - pod.started
@@ -281,7 +285,7 @@ class Applications:
 
     def _remove(self, pod: Replica) -> None:
         self.pods.remove(pod)
-        self._kube.objects.pop(ObjectId("v1", "Pod", "default", pod.name), None)
+        self._kube.objects.pop(ObjectId("v1", "Pod", pod.app.namespace, pod.name), None)
 
     def _store(self, manifest: Object, manager: str) -> None:
         self._kube.objects[ObjectId.of(manifest)] = StoredObject(manifest["metadata"]["name"], {manager: manifest})
@@ -300,7 +304,7 @@ class Applications:
         return {
             "apiVersion": "v1",
             "kind": "Pod",
-            "metadata": {"namespace": "default", "name": pod.name, "uid": pod.name, "labels": labels, "ownerReferences": [owner]},
+            "metadata": {"namespace": app.namespace, "name": pod.name, "uid": pod.name, "labels": labels, "ownerReferences": [owner]},
             "spec": {"nodeName": pod.node, "restartPolicy": "Never" if app.kind == "Job" else "Always", "containers": []},
             "status": {
                 "phase": "Running" if pod.node else "Pending",
@@ -315,4 +319,4 @@ def _workload(app: Application) -> Object:
     spec: dict[str, object] = {"minReadySeconds": app.min_ready, "selector": {"matchLabels": {"app": app.name}}}
     if app.kind != "DaemonSet":
         spec["replicas"] = app.replicas
-    return {"apiVersion": api_version, "kind": app.kind, "metadata": {"namespace": "default", "name": app.name}, "spec": spec}
+    return {"apiVersion": api_version, "kind": app.kind, "metadata": {"namespace": app.namespace, "name": app.name}, "spec": spec}

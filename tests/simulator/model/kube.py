@@ -166,6 +166,8 @@ class ModelKube:
     """A fault: ``coredns`` and ``kube-proxy``, if somebody has deleted their workloads. The rules of kube-proxy stay."""
     pod_refusal: str = ""
     """A fault: the error with which the API server answers every new pod."""
+    namespace_refusals: dict[str, str] = field(default_factory=dict)
+    """A fault: the same for single namespaces, which a dead webhook selects."""
     dead_webhook: str = ""
     """A fault: the name of an admission webhook that gets the writes of Leases and does not answer."""
     canary_history: list[tuple[float, tuple[int, ...]]] = field(default_factory=list)
@@ -187,6 +189,10 @@ class ModelKube:
         node.machine = machine
         node.control_plane = node.control_plane or control_plane
         return node
+
+    def refusal_in(self, namespace: str) -> str:
+        """Return the error with which a new pod of this namespace is answered; empty if it is admitted."""
+        return self.pod_refusal or self.namespace_refusals.get(namespace, "")
 
     def node_with_subnet(self, subnet: str) -> ModelNode | None:
         """Return the Node whose pods have addresses from this network. Thousands of hosts ask, so it remembers the names."""

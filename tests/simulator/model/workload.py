@@ -142,9 +142,9 @@ class ModelWorkload:
             return f'Internal error occurred: failed calling webhook "{kube.dead_webhook}": connection refused'
         return ""
 
-    async def pod_refusal(self) -> str:
+    async def pod_refusal(self, namespace: str) -> str:
         """What a dry run of a new pod answers."""
-        return (await self._kube("creating a pod")).pod_refusal
+        return (await self._kube("creating a pod")).refusal_in(namespace)
 
     async def write_canary(self, version: str, ports: tuple[int, ...], api_port: int) -> str:
         """Write the canary Service, unless somebody else has done so since it was read."""

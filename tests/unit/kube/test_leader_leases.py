@@ -33,7 +33,7 @@ async def test_a_dry_run_names_the_webhook_that_refuses_the_renewal(api, answer,
 
 
 async def test_the_test_pod_has_what_the_patches_of_webhooks_add_to(api):
-    assert await pod_refusal(KubeClient(api.transport)) == ""
+    assert await pod_refusal(KubeClient(api.transport), "default") == ""
     (asked,) = api.asked
     (container,) = asked.body["spec"]["containers"]
     assert asked.query["dryRun"] == "All"
@@ -41,6 +41,11 @@ async def test_the_test_pod_has_what_the_patches_of_webhooks_add_to(api):
     assert all((container["env"], container["ports"], container["resources"]["requests"], container["resources"]["limits"]))
 
 
+async def test_the_test_pod_is_tried_in_the_given_namespace(api):
+    await pod_refusal(KubeClient(api.transport), "web")
+    assert "/namespaces/web/pods" in str(api.asked[-1])
+
+
 async def test_a_dead_webhook_refuses_the_test_pod(api):
     api.will(refusal(500, "InternalError", 'failed calling webhook "label.example.com": connection refused'))
-    assert "label.example.com" in await pod_refusal(KubeClient(api.transport, attempts=1))
+    assert "label.example.com" in await pod_refusal(KubeClient(api.transport, attempts=1), "default")

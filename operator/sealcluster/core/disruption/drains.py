@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 AWAIT_REPLICAS = "wait for other replicas"
 AWAIT_PLACE = "wait for a host for other replicas"
 """The steps in which a drain fails that has kept the last working pod of a workload: while the others do not work, or have no Node."""
+AWAIT_ADMISSION = "wait for the admission of pods"
+"""The step in which a drain fails before its cordon, because the pods that it would evict could not return."""
 
 
 class Cordon(Enum):

@@ -62,7 +62,7 @@ class Workload(Protocol):
     async def lease_refusal(self, name: str) -> str:
         """The words with which the API server refuses a write of this Lease, such as a webhook's name. It changes nothing."""
 
-    async def pod_refusal(self) -> str:
+    async def pod_refusal(self, namespace: str) -> str:
         """The error with which the API server fails to admit a new pod. It changes nothing, and a policy's denial is no error."""
 
     async def write_canary(self, version: str, ports: tuple[int, ...], api_port: int) -> str:

@@ -29,7 +29,7 @@ class AdmissionMonitor:
 
     async def _read(self, view: ClusterView) -> str:
         began = monotonic()
-        refusal = await self._known.workload(view).pod_refusal()
+        refusal = await self._known.workload(view).pod_refusal("default")
         # A webhook that never answers holds each reading up, and other observations must get their turn.
         self._refusal.interval = (RECHECK_SECONDS if refusal else CHECK_SECONDS) + 2 * (monotonic() - began)
         if not refusal:

@@ -29,6 +29,16 @@ PATIENCE = 300.0
 
 
 @dataclass
+class _Lack:
+    """Since when a workload lacks available pods, and why."""
+
+    since: float
+    trouble: Trouble = field(default_factory=Trouble)
+    unready_for: float = 0.0
+    """Seconds from then until the last check that found too few Ready pods. Ready ones only have to prove themselves."""
+
+
+@dataclass
 class _Watch:
     """The checks since a drain last began, a host came back, or an application was changed."""
 
@@ -39,8 +49,7 @@ class _Watch:
     nodes: frozenset[object] = frozenset()
     verdict: ApplicationVerdict | None = None
     checked_at: float = float("-inf")
-    troubles: dict[str, tuple[float, Trouble]] = field(default_factory=dict)
-    """Since when each workload lacks pods, and why."""
+    lacks: dict[str, _Lack] = field(default_factory=dict)
     readiness: Readiness = field(default_factory=Readiness)
 
 
@@ -103,12 +112,12 @@ class _Check:
             found = results[key]
             shortfall: Shortfall | None = None  # a workload with another UID was deleted, and perhaps created again
             if isinstance(found, SealError):
-                has_lasted = monotonic() - self._trouble(key)[0] >= PATIENCE
+                has_lasted = monotonic() - self._lack(key).since >= PATIENCE
                 shortfall = Shortfall(key, f"{moved.identity} cannot be read", printable(found.message), has_lasted=has_lasted)
             elif found.uid == moved.uid:
                 shortfall = await self._judge(key, found, explains=len(shortfalls) < EXPLAINED)
             if shortfall is None:
-                self.watch.troubles.pop(key, None)
+                self.watch.lacks.pop(key, None)
             else:
                 shortfalls.append(shortfall)
         return tuple(shortfalls)
@@ -126,14 +135,16 @@ class _Check:
         available = len(found.pods) - len(lacking)
         if available >= needed:
             return None
-        since, trouble = self._trouble(key)
-        is_only_new = sum(ready_since(pod) is not None for pod in found.pods) >= needed
-        if explains and not is_only_new:
-            await trouble.explain(self.api, found, lacking, monotonic())
-        patience = ERROR_PATIENCE if trouble.is_error else PATIENCE + found.min_ready
+        lack = self._lack(key)
+        if sum(ready_since(pod) is not None for pod in found.pods) < needed:
+            lack.unready_for = monotonic() - lack.since
+            if explains:
+                await lack.trouble.explain(self.api, found, lacking, monotonic())
+        stays_unready = lack.unready_for >= (ERROR_PATIENCE if lack.trouble.is_error else PATIENCE + found.min_ready)
+        is_never_proved = monotonic() - lack.since >= PATIENCE + max(self.settle, found.min_ready)
         text = f"{moved.identity} has {available} of {needed} pods available" + (f" on {moved.node}" if moved.node else "")
         nodes = frozenset(pod["spec"].get("nodeName") or "" for pod in lacking)
-        return Shortfall(key, text, trouble.describe(lacking), nodes, monotonic() - since >= patience)
+        return Shortfall(key, text, lack.trouble.describe(lacking), nodes, stays_unready or is_never_proved)
 
-    def _trouble(self, key: str) -> tuple[float, Trouble]:
-        return self.watch.troubles.setdefault(key, (monotonic(), Trouble()))
+    def _lack(self, key: str) -> _Lack:
+        return self.watch.lacks.setdefault(key, _Lack(monotonic()))

@@ -1,9 +1,11 @@
 """Take a Node out of service, and put it back. No other module cordons, or writes the marks that `core.disruption.drains` reads."""
 
+import asyncio
+
 from sealcluster.api import duration
 from sealcluster.api.conditions import Reason
 from sealcluster.core.disruption.drain_purpose import Purpose, drained_for
-from sealcluster.core.disruption.drains import Cordon, drain_of
+from sealcluster.core.disruption.drains import AWAIT_ADMISSION, Cordon, drain_of
 from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action
@@ -13,7 +15,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.phases.steps.last_replicas import CarefulEviction
 from sealcluster.rules.disruption.drains import repeats_drain
-from sealcluster.rules.disruption.refused_pods import needs_admission
+from sealcluster.rules.disruption.refused_pods import WAY_OUT, needs_admission
 from sealcluster.rules.disruption.trial import keeps_cordon_of_repair
 
 DRAIN_POLL = 1.0
@@ -47,10 +49,20 @@ async def take_out(context: Context, view: ClusterView, action: Action, purpose:
 
 
 async def confirm_admission(context: Context, view: ClusterView, action: Action) -> None:
-    """Raise an error if the action begins a drain and pods are refused now. The drain before it may have just evicted the webhook."""
-    if needs_admission(view, action) and (refusal := await context.executor.workload.pod_refusal()):
-        text = f"{action.host} is not drained, because the API server admits no pod: {refusal}"
-        raise TransientError(text, reason=Reason.CONTROL_PLANE_UNHEALTHY, host=action.host, step="drain")
+    """Raise an error if the action begins a drain and pods are refused now.
+
+    The drain before it may have just evicted the webhook. And many webhooks select namespaces, so those of the host's pods are tried too.
+    """
+    if not needs_admission(view, action):
+        return
+    api = context.executor.workload
+    namespaces = sorted({"default", *(pod["metadata"]["namespace"] for pod in await api.pods_on(action.host))})
+    refusals = await asyncio.gather(*map(api.pod_refusal, namespaces))
+    for namespace, refusal in zip(namespaces, refusals, strict=True):
+        if refusal:
+            text = f"{action.host} is not drained, because the API server admits no pod in the namespace {namespace}: {refusal}"
+            remedy = f"fix the webhook that is named; {WAY_OUT}"
+            raise TransientError(text, reason=Reason.CONTROL_PLANE_UNHEALTHY, host=action.host, step=AWAIT_ADMISSION, remedy=remedy)
 
 
 async def drain_again(context: Context, view: ClusterView, action: Action) -> None:

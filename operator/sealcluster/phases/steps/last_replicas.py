@@ -21,8 +21,8 @@ log = logging.getLogger("sealcluster.engine")
 
 SCHEDULER_SECONDS = 15.0
 """Seconds for which a pod must lack a place until that counts. The scheduler tries again up to ten seconds after a Node has changed."""
-_HELD_VOLUME = "Multi-Attach error"
-"""With these words, Kubernetes says that a pod waits for a volume that another Node has."""
+_HELD_VOLUME = ("Multi-Attach error", "Waiting for detach")
+"""With these words, Kubernetes says that a pod waits for a volume that another Node has. The second are those of newer versions."""
 
 
 @dataclass
@@ -112,27 +112,30 @@ class CarefulEviction:
         """Decide which replicas stay in this attempt."""
         now, settle = self.context.clock.now(), settle_seconds(self.view.spec)
         earlier, self._holds = self._holds, {}
+        wanted = self.context.replicas_wanted.get(self.host.name, {})
         for key, owner in owners.items():
             found, before = results[key], earlier.get(key)
             if isinstance(found, SealError):
                 raise found
             if owner.group_kind not in SCALED_KINDS:  # its controller may create a successor only after the evicted pod has gone
-                found = replace(found, wanted=max(found.wanted + found.terminating, before.found.wanted if before else 0))
+                found = replace(found, wanted=max([found.wanted + found.terminating, *(wanted.get(uid_of(pod), 0) for pod in found.pods)]))
             trouble = before.trouble if before else Trouble(asked_at=elapsed)
             works = self._readiness.test(found, settle, now, elapsed)
-            last = last_replica(found, self.host.name, leaving, works, volume_is_held=_HELD_VOLUME in trouble.describe(()))
+            volume_is_held = any(words in trouble.describe(()) for words in _HELD_VOLUME)
+            last = last_replica(found, self.host.name, leaving, works, volume_is_held=volume_is_held)
             if last is not None and key not in self._given_up and not is_accepted(self.view, key, last.pod):
                 self._holds[key] = _Hold(owner, found, last, trouble, before.without_place_since if before and last.lacks_place else None)
+        self.context.replicas_wanted[self.host.name] = {uid_of(hold.last.pod): hold.found.wanted for hold in self._holds.values()}
 
     async def _give_up_without_place(self, elapsed: float) -> None:
-        """Let the last replicas go whose workloads can run nowhere else, and say so."""
+        """Let the last replicas go whose workloads can run nowhere else, and say so. Those that would never return stay."""
         without_place = {key: hold for key, hold in self._holds.items() if hold.last.lacks_place}
         if not without_place:
             return
         cluster = await self.context.executor.workload.facts()
         self._expected = hosts_expected_back(self.view, cluster.nodes, self.host.name)
         for key, hold in without_place.items():
-            if hold.without_place_since is None or self._expected or not cluster.reachable:
+            if hold.without_place_since is None or self._expected or not cluster.reachable or not hold.last.would_return:
                 hold.without_place_since = elapsed
             if elapsed - hold.without_place_since >= SCHEDULER_SECONDS:
                 self._given_up[key] = str(hold.owner)

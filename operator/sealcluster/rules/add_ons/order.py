@@ -6,6 +6,7 @@ from itertools import takewhile
 
 from sealcluster.api import AddOnState
 from sealcluster.api.built_in import add_on_name
+from sealcluster.core.disruption.drains import AWAIT_ADMISSION
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images.resolved import ImageInfo
 from sealcluster.core.journal_steps import CLAIM_JOB, JOIN_JOB
@@ -72,7 +73,8 @@ def may_cure_rollout(view: ClusterView, image: ImageInfo) -> bool:
     """
     facts = view.cluster.add_ons.get(image.name)
     may_have_webhook = image.name in view.state.guests and (facts is None or facts.has_webhook)
-    return (bool(view.cluster.pod_refusal) and may_have_webhook) or may_end_stop(view, image)
+    is_refused = bool(view.cluster.pod_refusal) or any(failure.step == AWAIT_ADMISSION for failure in view.failures.values())
+    return (is_refused and may_have_webhook) or may_end_stop(view, image)
 
 
 def _wait_for_rollout(view: ClusterView, image: ImageInfo) -> Wait | None:

@@ -6,7 +6,6 @@ learn of it from that failure.
 
 from collections.abc import Iterator, Mapping
 
-from sealcluster.api import ACCEPT_UNAVAILABLE_ANNOTATION
 from sealcluster.api.conditions import Reason
 from sealcluster.core.cluster_facts import NodeFacts
 from sealcluster.core.disruption.drain_purpose import Purpose
@@ -55,9 +54,9 @@ def reason_to_await_replicas(view: ClusterView, host: HostView) -> Wait | None:
 def update_before_drain(view: ClusterView, host: HostView) -> Wait | None:
     """Return the wait for an update that goes before this worker's maintenance or removal, which failing replicas have stopped.
 
-    The update may be their cure, and needs the worker's slot and its room. An acceptance is tried first.
+    The update may be their cure, and needs the worker's slot and its room. A new acceptance ends the drain's failure, and so is tried first.
     """
-    if not is_stopped_by_replicas(view, host) or host.was_control_plane or ACCEPT_UNAVAILABLE_ANNOTATION in view.annotations:
+    if not is_stopped_by_replicas(view, host) or host.was_control_plane:
         return None
     in_service = (other for other in view.desired_hosts if view.joined(other) and other.facts is not None and not other.set_aside)
     return next((waits.update(other.name) for other in in_service if waits_for_update(view, other)), None)

@@ -5,10 +5,10 @@ from sealcluster.core.rollout.last_replicas import last_replica
 from tables import table
 
 
-def pod(name, node="w1", *, ready=False, scheduled="True", claim="", **status):
+def pod(name, node="w1", *, ready=False, scheduled="True", reason="Unschedulable", claim="", **status):
     conditions = [
         {"type": "Ready", "status": str(ready), "lastTransitionTime": "1970-01-01T00:01:40Z"},
-        {"type": "PodScheduled", "status": scheduled},
+        {"type": "PodScheduled", "status": scheduled, "reason": reason},
     ]
     volumes = [{"persistentVolumeClaim": {"claimName": claim}}] if claim else [{"emptyDir": {}}]
     return {
@@ -35,6 +35,8 @@ WAITS, NO_PLACE = ("a", False), ("a", True)
         "it starts": ([A, pod("b", "w2")], {}, WAITS),
         "the scheduler has yet to see it": ([A, pod("b", None, scheduled="")], {}, WAITS),
         "it has no place": ([A, PENDING], {}, NO_PLACE),
+        "a scheduling gate holds it": ([A, pod("p", None, scheduled="False", reason="SchedulingGated")], {}, WAITS),
+        "its binding has failed": ([A, pod("p", None, scheduled="False", reason="SchedulerError")], {}, WAITS),
         "but preempts others": ([A, pod("p", None, scheduled="False", nominatedNodeName="w2")], {}, WAITS),
         "but a third one starts": ([A, PENDING, pod("b", "w2")], {"wanted": 3}, WAITS),
         "but a third one is still here": ([A, B, PENDING], {"wanted": 3}, WAITS),
@@ -58,6 +60,19 @@ def test_which_pod_stays_and_whether_the_others_lack_a_place(pods, more, expecte
     leaving = frozenset(each["metadata"]["uid"] for each in pods if each["spec"]["nodeName"] == "w1") - {"tolerant"}
     last = last_replica(workload, "w1", leaving, works, volume_is_held=more.get("volume_is_held", False))
     assert (last and (last.pod["metadata"]["name"], last.lacks_place)) == expected
+
+
+@table(
+    "policy, kept, pending, returns",
+    {
+        "an earlier pod has no place": ("OrderedReady", "db-10", "db-2", False),
+        "a later one has none": ("OrderedReady", "db-2", "db-10", True),
+        "pods are created in any order": ("Parallel", "db-10", "db-2", True),
+    },
+)
+def test_whether_a_stateful_set_would_create_its_last_pod_again(policy, kept, pending, returns):
+    workload = Found({"spec": {"podManagementPolicy": policy}}, [pod(kept, ready=True), pod(pending, None, scheduled="False")], 2)
+    assert last_replica(workload, "w1", frozenset({kept}), works).would_return is returns
 
 
 @table(

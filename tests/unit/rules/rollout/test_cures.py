@@ -1,6 +1,7 @@
 """The rows follow "When a drain does not begin" in docs/design/drains.md."""
 
 from sealcluster.core.add_ons.add_on import AddOnFacts
+from sealcluster.core.disruption.drains import AWAIT_ADMISSION
 from sealcluster.core.state.add_ons import GuestRecord
 from sealcluster.core.state.rollout import MovedRecord, RanRecord
 from sealcluster.rules.add_ons.order import may_cure_rollout
@@ -14,6 +15,7 @@ from unit.core.situations import (
     api,
     cluster,
     facts,
+    failed,
     in_maintenance,
     on,
     outdated,
@@ -66,6 +68,10 @@ def add_on(**fields):
     "situation, goes",
     {
         "an add-on with a webhook": ([REFUSED, IS_INSTALLED, add_on(has_webhook=True)], True),
+        "which refuses the pods of one namespace": (
+            [failed("rollout/m1/drain", step=AWAIT_ADMISSION), IS_INSTALLED, add_on(has_webhook=True)],
+            True,
+        ),
         "while pods are admitted": ([IS_INSTALLED, add_on(has_webhook=True)], False),
         "an add-on without one": ([REFUSED, IS_INSTALLED, add_on()], False),
         "an application that has run its own commands": ([REFUSED, IS_INSTALLED], True),

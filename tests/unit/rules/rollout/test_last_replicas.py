@@ -85,7 +85,7 @@ STOPPED = held("w2", AWAIT_REPLICAS, terminal=True)
         "its host is in maintenance": ([STOPPED, outdated("w1"), in_maintenance("w1")], "w2", False),
         "the replicas may still start": ([held("w2", AWAIT_REPLICAS), outdated("w1")], "w2", False),
         "a PDB blocks the drain": ([held("w2", "drain", terminal=True), outdated("w1")], "w2", False),
-        "a person has accepted a loss": ([STOPPED, outdated("w1"), annotated(ACCEPT_UNAVAILABLE_ANNOTATION, "p1")], "w2", False),
+        "an old acceptance is still set": ([STOPPED, outdated("w1"), annotated(ACCEPT_UNAVAILABLE_ANNOTATION, "p1")], "w2", True),
         "updates wait for a control-plane host": ([held("m1", AWAIT_REPLICAS, terminal=True), outdated("w1")], "m1", False),
     },
 )
