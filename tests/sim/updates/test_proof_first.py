@@ -144,11 +144,14 @@ def test_an_upgrade_drains_nothing_while_no_pod_is_admitted(is_reported):
             sim.kube.pod_refusal = DEAD_WEBHOOK
             await sim.until(lambda report: "admits no pod" in report.conditions["Ready"].message, 300)
         sim.submit(specs.upgraded(spec))
-        if not is_reported:
-            await sim.until(
-                lambda report: any(action.phase == "rollout" and action.type.name == "uncordon" for action in report.running.values())
-            )
-            sim.kube.pod_refusal = DEAD_WEBHOOK
+
+        def fail_at_the_first_uncordon(report):  # in the report itself, because the next drain follows within a moment
+            if any(action.phase == "rollout" and action.type.name == "uncordon" for action in report.running.values()):
+                sim.kube.pod_refusal = DEAD_WEBHOOK
+
+        sim.each.append(fail_at_the_first_uncordon)
+        await until_true(lambda: sim.kube.pod_refusal)
+        sim.each.remove(fail_at_the_first_uncordon)
         await asyncio.sleep(600)
         apps.catch_up()
         assert (apps.working(shop), cordoned(sim)) == (3, []), sim.model.ledger.violations
