@@ -112,11 +112,11 @@ class SharedRead:
             self._task, self._began = asyncio.create_task(self._read()), monotonic()
         task = self._task
         await asyncio.wait({task}, timeout=None if to_the_end else max(0.0, self._began + PATIENCE - monotonic()))
-        if task.done():
+        if task.done() and not task.cancelled():
             task.result()
 
     def cancel(self) -> None:
-        """End the read that is under way, so that it stores nothing."""
+        """End the read that is under way, so that it stores nothing. Those who wait for it go on."""
         if self._task is not None:
             self._task.cancel()
             self._task = None

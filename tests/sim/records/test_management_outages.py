@@ -197,3 +197,21 @@ def test_a_long_outage_does_not_leave_the_pods_on_a_host_that_never_boots_again(
         await until(lambda: not held_by(api, "w1", POD), 300)
 
     with_proofs(with_bmcs(cluster(*HOSTS)), scenario)
+
+
+def test_an_action_may_end_while_the_pass_reads_the_records():
+    """A missing Secret has the records read every second, and the end of an action for the whole cluster reads them anew."""
+    config = {"path": "etc/model.conf", "strategy": "override", "dataFrom": {"secretKeyRef": {"name": "files", "key": "a"}}}
+
+    async def scenario(sim):
+        sim.management.set("Secret", "files", {"a": "text"})
+        await sim.settled()
+        sim.management.drop("Secret", "files")
+        await sim.until(lambda report: report.view.problems)
+        sim.management.kubeconfig, sim.management.latency = None, 0.6
+        await until(lambda: sim.management.kubeconfig, 600)
+        await asyncio.sleep(10)
+        sim.management.set("Secret", "files", {"a": "text"})
+        await sim.until(lambda report: report.ready, 120)
+
+    simulate(cluster("m1", configs=[config]), scenario)

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from sealcluster.engine.async_utils import PATIENCE, Coalesced
+from sealcluster.engine.async_utils import PATIENCE, Coalesced, SharedRead
 from simulator import clock
 
 
@@ -116,3 +116,17 @@ async def test_waiting_calls_share_a_run_that_ends_immediately():
     first_may_end.set()
     await asyncio.gather(first, *others)
     assert runs == [0, 1]
+
+
+def test_a_shared_read_that_somebody_else_ends_does_not_cancel_its_caller():
+    """An action that ends reads the records anew, while the engine's own task may be waiting for a routine read."""
+
+    async def main():
+        read = SharedRead(lambda: asyncio.sleep(1))
+        caller = asyncio.create_task(read(to_the_end=False))
+        await asyncio.sleep(0.5)
+        read.cancel()
+        await asyncio.wait({caller})
+        assert not caller.cancelled()
+
+    clock.run(main())
