@@ -27,6 +27,7 @@ from sealcluster.rules.etcd.restore_checks import lost_quorum_problems
 from sealcluster.rules.repair.diagnosis import Diagnosis
 from sealcluster.status.causes import why_unready, with_causes
 from sealcluster.status.conditions import HEALTH, first_failing
+from sealcluster.status.problems import with_remedy
 
 
 @reusable
@@ -165,7 +166,7 @@ def _etcd(view: ClusterView) -> ConditionValue:
     """Judges etcd by its alarms, its list of members and their health, in this order."""
     # A command looks only once, so it never sees a host stay away for longer than a reboot.
     if not view.by_operator and not view.restoring and (lost := lost_quorum_problems(view, patience=0.0)):
-        return ConditionValue.false(Reason.ETCD_UNHEALTHY, f"{lost[0].message}; {lost[0].remedy}")
+        return ConditionValue.false(Reason.ETCD_UNHEALTHY, f"{lost[0].message}; {with_remedy(view, lost[0]).remedy}")
     if all(h.facts is None for h in view.control_plane):
         return ConditionValue.unknown(message="no control-plane host can be observed")
     if alarms(view, NOSPACE):

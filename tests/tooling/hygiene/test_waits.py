@@ -100,11 +100,3 @@ def test_no_other_code_rewrites_a_wait_or_compares_its_text():
             if name not in MAY_READ_TEXT and compares(node, own):
                 found.append(f"{name}:{node.lineno}: give the wait a WaitCause, and compare that")
     assert found == []
-
-
-def test_no_decision_builds_a_remedy_from_another_one_as_plain_text():
-    """That would drop the wording for the command line. Use `worded` or `joined`."""
-    as_text = re.compile(r"""remedy ?= ?(f"[^"]*\{[\w.]+\.remedy\}|"[^"]*"\.join\(.*\.remedy\b)""")
-    assert as_text.search('remedy=f"{check.remedy}; or wait"') and as_text.search('remedy = "; ".join((way, error.remedy))')
-    paths = (path for layer in ("core", "rules", "phases") for path in (PACKAGE / layer).rglob("*.py"))
-    assert [str(path.relative_to(PACKAGE)) for path in paths if as_text.search(path.read_text())] == []

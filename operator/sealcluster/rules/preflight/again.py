@@ -3,6 +3,7 @@
 A running host hides many faults until its services start anew. So an update, a reboot and a join wait until it would pass again.
 """
 
+from sealcluster.api.remedies import written_for
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import UPGRADE_JOB
 from sealcluster.core.view import ClusterView
@@ -49,12 +50,12 @@ def unfit_for_modules(view: ClusterView, host: HostView, modules: frozenset[str]
 
 def wait_before_join(view: ClusterView, host: HostView) -> Wait | None:
     """Return the wait of a host that has passed preflight once, and would not now."""
-    return _wait(host, _failed(view, host, _OF_FILES | _OF_KERNEL | _OF_JOIN))
+    return _wait(view, host, _failed(view, host, _OF_FILES | _OF_KERNEL | _OF_JOIN))
 
 
 def wait_before_boot(view: ClusterView, host: HostView) -> Wait | None:
     """Return the wait of a host that would not work after a boot."""
-    return _wait(host, unfit_for_boot(view, host))
+    return _wait(view, host, unfit_for_boot(view, host))
 
 
 def wait_before_upgrade(view: ClusterView, host: HostView) -> Wait | None:
@@ -62,10 +63,11 @@ def wait_before_upgrade(view: ClusterView, host: HostView) -> Wait | None:
     return None if host.unfinished(UPGRADE_JOB) else wait_before_boot(view, host)
 
 
-def _wait(host: HostView, failed: list[Check]) -> Wait | None:
+def _wait(view: ClusterView, host: HostView, failed: list[Check]) -> Wait | None:
     if not failed:
         return None
-    return for_person(f"{host.name} to pass preflight again ({failed[0].message}; {failed[0].remedy})", host.name)
+    remedy = written_for(view.managed_by, failed[0].remedy)
+    return for_person(f"{host.name} to pass preflight again ({failed[0].message}; {remedy})", host.name)
 
 
 def _failed(view: ClusterView, host: HostView, ids: frozenset[str]) -> list[Check]:

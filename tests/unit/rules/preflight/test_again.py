@@ -1,5 +1,8 @@
 """What a host has passed once is asked again before its update, its reboot, its join, and an application that needs more of it."""
 
+from dataclasses import replace
+
+from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.facts import Disk, EtcdDatabase, EtcdFacts, ServiceAdditions
 from sealcluster.core.images.builtin import RECIPE
 from sealcluster.core.images.needs import MODULES, POLICY_AGENT_MODULES, Needs
@@ -183,3 +186,9 @@ def test_the_agent_for_network_policies_is_added_only_where_joined_hosts_can_run
         assert (outcome, "w1: kernel modules not found: nft_queue" in refusal) == ("is refused", True)
     else:
         assert outcome == ("goes ahead" if check_joined_hosts(view, AGENT) is None else "waits")
+
+
+def test_the_wait_has_the_remedy_for_the_manager_of_the_cluster():
+    keeps_swap = {"images": (replace(IMAGE, env={"disableSwap": "false"}),), "w1": INSTALLED | {"swap_mib": 512}}
+    waits = {manager: ask(wait_before_join, "w1", keeps_swap, {"managed_by": manager}) for manager in ManagedBy}
+    assert [manager for manager, wait in waits.items() if "--config-file" in wait.text] == [ManagedBy.COMMAND_LINE]
