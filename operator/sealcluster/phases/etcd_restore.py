@@ -128,8 +128,6 @@ _JOBS = {
     RESTART_PODS: HOST_PODS_JOB,
 }
 """The journal step of each action that runs a job on a host."""
-_WITHDRAWN = "the request was removed"
-"""The reason of an abort that a person has asked for. Every other abort is recorded as a refusal."""
 
 
 class EtcdRestore(Phase):
@@ -332,7 +330,7 @@ def _plan_running(view: ClusterView) -> PhasePlan:
 def _reason_to_abort(view: ClusterView) -> str | None:
     """Return why the running restore must be aborted: its request was removed, or a host has failed to prepare it."""
     if is_withdrawn(view):
-        return _WITHDRAWN
+        return "the request was removed"
     for host in members(view):
         entry = entry_of(view, host, PREPARE_JOB)
         if entry is None or entry.state != "failed":
@@ -566,9 +564,9 @@ def _record_end(view: ClusterView, _action: Action, state: StateRecord) -> State
     return replace(state, restore=record, version=record.version or state.version, guests=guests)
 
 
-def _record_abort(_view: ClusterView, action: Action, state: StateRecord) -> StateRecord:
+def _record_abort(view: ClusterView, action: Action, state: StateRecord) -> StateRecord:
     """Return the state record in which the restore is aborted. Unless a person withdrew it, its request is refused."""
-    if action.why != _WITHDRAWN:
+    if not is_withdrawn(view):
         state = with_refusal(state, RESTORE_ANNOTATION, Refusal(state.restore.request, action.why))
     return replace(state, restore=replace(state.restore, running=False, version="", aborted=True))
 
