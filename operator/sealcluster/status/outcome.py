@@ -92,13 +92,12 @@ def left_to_user(requests: Sequence[RequestStatus] | None, asked: Mapping[str, s
 
 def undone_request(requests: Sequence[RequestStatus] | None, asked: Mapping[str, str]) -> str:
     """Return why a command has failed although the cluster is Ready; empty if all its requests are done."""
-    listed = {request.annotation for request in requests or ()}
-    if ROTATE_ALL_KEYS_ANNOTATION in asked.keys() - listed:
-        return f"the request {ROTATE_ALL_KEYS_ANNOTATION} was not carried out: the operator may be older than this command"
     for annotation in filter(asked.get, REQUESTS):
         ours = [request for request in requests or () if _serves(request, {annotation: asked[annotation]})]
         if not ours:
-            return f"the request {annotation} was not carried out: another value has taken its place"
+            return (
+                f"the request {annotation} was not carried out: another value has replaced it, or the operator is older than this command"
+            )
         if ours[-1].state is not RequestState.DONE:
             return f"the request {annotation} is not done: {ours[-1].message or ours[-1].state.lower()}"
     return ""
