@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import json
 import re
 from collections.abc import Iterator, Mapping
@@ -23,7 +24,8 @@ _INDIRECT = "a value to change is shared by an anchor, or is not written plainly
 
 def with_images_changed(data: bytes, changes: Changes, cluster: int = 0) -> bytes:
     """Return a readable file with these changes in one of its SealClusters. Raises ValueError if that would change anything else."""
-    encoding = json.detect_encoding(data)
+    is_big_endian = data.startswith((codecs.BOM_UTF16_BE, codecs.BOM_UTF32_BE))  # Python would write its own byte order
+    encoding = json.detect_encoding(data) + ("-be" if is_big_endian else "")
     text = data.decode(encoding)
     plain = user_text.plain(text)
     expected = _expected(plain, changes, cluster)

@@ -133,7 +133,7 @@ def settings_in(file: Path, including: tuple[Path, ...] = ()) -> Iterator[tuple[
     except OSError:
         return
     including = (*including, file)
-    for keyword, rest in _SETTING.findall(text):
+    for keyword, rest in _SETTING.findall(text.replace("\0", "")):  # as in UTF-16
         words = [quoted or plain for quoted, plain in _WORD.findall(re.split(r"\s#", rest)[0])]
         if keyword.lower() != "include":
             yield keyword.lower(), words

@@ -35,3 +35,9 @@ def test_only_the_fields_change_in_the_style_of_the_file(before, after, end):
 def test_a_value_that_cannot_be_changed_alone_is_refused(entry):
     with pytest.raises(ValueError, match="shared by an anchor, or is not written plainly"):
         with_images_changed(f"{HEAD}  {entry}\n".encode(), CHANGE)
+
+
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be", "utf-32-be"])
+def test_the_file_keeps_its_byte_order(encoding):
+    before = f"\ufeff{HEAD}  - ref: k:v1.9\n"
+    assert with_images_changed(before.encode(encoding), {0: {"ref": "k:v1.10"}}) == before.replace("v1.9", "v1.10").encode(encoding)

@@ -75,11 +75,12 @@ def test_a_byte_order_mark_never_leads_to_another_host(read):
         read(content)
 
 
-def test_without_ssh_no_setting_is_ignored_in_silence(read, monkeypatch):
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+def test_without_ssh_no_setting_is_ignored_in_silence(read, monkeypatch, encoding):
     monkeypatch.setenv("PATH", "")
     assert read("# nothing yet\n") == HostConfig("m1")
     with pytest.raises(TerminalError, match="needs the command ssh") as refused:
-        read("Host m1\n  ProxyJump gate\n")
+        read("Host m1\n  ProxyJump gate\n".encode(encoding))
     assert "install OpenSSH's client" in refused.value.remedy
 
 
