@@ -40,7 +40,7 @@ from sealcluster.core.host_view import HostView
 from sealcluster.core.requests import is_served, unused_value
 from sealcluster.engine import Report
 from sealcluster.engine.command_end import AFTER_STOP, how_to_clean, why_stopped
-from sealcluster.engine.records.state_store import created_from
+from sealcluster.engine.records.state_store import immutable_values
 from sealcluster.rules.add_ons.single_network import refused_networks
 from sealcluster.rules.etcd.snapshots import without_snapshot
 from sealcluster.rules.hosts.missing_data import DISK_PREFIX
@@ -219,7 +219,7 @@ def validate_request(context: Context, records: Records, before: SealCluster | N
     if before is not None and not cluster.deleting:
         _refuse_deleting(before)
     refuse_wrong_types(context, cluster)
-    made_from = context.environment.run(created_from(records.management))
+    made_from = immutable_values(context.environment.run(records.management.load_state())[0])
     problems = validate_change(made_from, cluster.spec) or subnet_errors(cluster.spec, made_from)
     if problems := problems or _second_networks(context, records, before, cluster):
         raise InvalidSealCluster(problems)

@@ -22,7 +22,7 @@ from sealcluster.api.validation.spec import validate
 from sealcluster.controller.reconciling.resource import Resource
 from sealcluster.controller.reconciling.supervisor import Supervisor
 from sealcluster.core.plan import Problem
-from sealcluster.engine.records.state_store import created_from, immutable_values
+from sealcluster.engine.records.state_store import immutable_values
 from sealcluster.render.kubeadm.value_types import type_errors
 from sealcluster.rules.records.running_spec import accepted_spec
 from sealcluster.rules.self_managed.self_management import refused_inside
@@ -84,7 +84,7 @@ class Validator:
     async def _immutable_field_errors(self, cluster: SealCluster) -> list[FieldError]:
         """Compare the spec with the one that the cluster was created from. That one is in the state record, whatever specs came in between."""
         if not self._supervisor.has_engine:
-            self._created_from = await created_from(self._resource.management)
+            self._created_from = immutable_values((await self._resource.management.load_state())[0])
         elif self._supervisor.report is not None:
             self._created_from = immutable_values(self._supervisor.report.view.state)
         return validate_change(self._created_from, cluster.spec) or subnet_errors(cluster.spec, self._created_from)

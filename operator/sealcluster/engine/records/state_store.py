@@ -279,8 +279,3 @@ async def record_retention(management: Management) -> None:
     if record is not None and has_accepted_reset(record):
         accepted = {**record.accepted, "deletionPolicy": str(DeletionPolicy.RETAIN)}
         await management.save_state(replace(record, accepted=accepted), version)
-
-
-async def created_from(management: Management) -> Mapping[str, str]:
-    """Load the stored record, and return its `immutable_values`."""
-    return immutable_values((await management.load_state())[0])
