@@ -206,6 +206,9 @@ sim-managers: $(STAMP) ## two state directories, kubectl, outages, take-backs an
 sim-paths: $(STAMP) ## random edits must end like a new cluster: make sim-paths SEED=1 RUNS=200
 	$(BIN)/python -m simulator.paths --seed $(SEED) --runs $(RUNS)
 
+sim-previews: $(STAMP) ## random edits must do what `validate --previous` predicts: make sim-previews SEED=1 RUNS=300
+	$(BIN)/python -m simulator.previews --seed $(SEED) --runs $(RUNS)
+
 sim-edits: $(STAMP) ## random edits, machine faults and operator faults: make sim-edits EDITS=200
 	SEALCLUSTER_EDITS=$(EDITS) $(BIN)/pytest -q --timeout 36000 tests/sim/scaling/test_random_edits.py
 
@@ -262,4 +265,4 @@ screens: $(STAMP) ## run the demo and record what commands print, for the pictur
 	@$(BIN)/python hack/demo/record.py
 	$(BIN)/python hack/gen_screens.py
 
-.PHONY: help bench-scale sim-managers sim-paths sim-edits image release image-lock setup check check-code check-sample audit fuzz mutants check-machine test test-merge first-tier test-full test-models test-programs test-unit test-sim test-integration test-gawk test-e2e-core known-tests e2e sim chaos conformance bench format docs screens crd lab-up lab-down plane-up plane-down demo demo-down
+.PHONY: help bench-scale sim-managers sim-paths sim-previews sim-edits image release image-lock setup check check-code check-sample audit fuzz mutants check-machine test test-merge first-tier test-full test-models test-programs test-unit test-sim test-integration test-gawk test-e2e-core known-tests e2e sim chaos conformance bench format docs screens crd lab-up lab-down plane-up plane-down demo demo-down

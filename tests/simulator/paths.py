@@ -161,22 +161,22 @@ async def _states(
     sim.model.add(Machine("w1", specs.address(21)))  # it is the same machine under any name in the spec
     sim.submit(first)
     sim.on_report = partial(_check, sim)
-    _provide(sim)
+    provide(sim)
     sim.start()
     states: dict[str, Mapping[str, Any]] = {}
     step = "new"
     try:
-        states[step] = state_of(sim, await _settled(sim))
+        states[step] = state_of(sim, await settled(sim))
         if blocked is not None:
             step = "reverted"
             sim.submit(blocked)
             await _stuck(sim)
             sim.submit(first)
-            states[step] = state_of(sim, await _settled(sim))
+            states[step] = state_of(sim, await settled(sim))
         if second is not None:
             step = "edited"
             sim.submit(second)
-            states[step] = state_of(sim, await _settled(sim))
+            states[step] = state_of(sim, await settled(sim))
     except AssertionError as error:
         problems.append(f"the {step} cluster: {error}")
     finally:
@@ -191,7 +191,7 @@ def _check(sim: Simulation, report: Report) -> None:
         sim.model.violate(text)
 
 
-def _provide(sim: Simulation) -> None:
+def provide(sim: Simulation) -> None:
     """Create the images, Secrets and ConfigMaps that edits name."""
     add_ons.push(sim)
     patch = catalog.patch(PATCH, "motd", files={"etc/motd": b"welcome"})
@@ -209,7 +209,7 @@ def _is_current(sim: Simulation, report: Report) -> bool:
     return sim.desired is not None and report.view.generation == sim.desired.generation
 
 
-async def _settled(sim: Simulation) -> Report:
+async def settled(sim: Simulation) -> Report:
     """Wait until the cluster is Ready, and its housekeeping has ended."""
 
     def is_at_rest(report: Report) -> bool:

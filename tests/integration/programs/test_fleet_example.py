@@ -86,7 +86,17 @@ def test_the_check_passes_on_a_label_for_one_host(repository, run):
     repository.commit("a label", edited(PROD, "203.0.113.11}", "203.0.113.11, labels: {example.com/rack: a}}"))
     done = run(CHECK)
     assert done.returncode == 0, done.stderr
-    assert done.stdout.splitlines() == ["prod/prod is valid: 5 hosts", "staging/staging is valid: 3 hosts"]
+    valid = ["prod/prod is valid: 5 hosts", "staging/staging is valid: 3 hosts"]
+    assert done.stdout.splitlines() == [*valid, "prod/prod: spec.hosts[].labels: applies at once"]
+
+
+def test_the_check_shows_what_a_script_in_the_base_drains(repository, run):
+    script = "  hostScripts: [{name: tune, script: sysctl -w vm.swappiness=0}]\n  deletionPolicy:"
+    repository.commit("a script", edited("base/sealcluster.yaml", "  deletionPolicy:", script))
+    done = run(CHECK)
+    assert done.returncode == 0, done.stderr
+    assert done.stdout in (FLEET.parents[1] / "docs/fleet.md").read_text()
+    assert "prod/prod: spec.hostScripts[tune]: drains 5 hosts (m1, m2, m3 and 2 more) after an approval" in done.stdout
 
 
 def test_the_check_passes_if_an_overlay_drops_one_worker(repository, run):

@@ -188,7 +188,8 @@ def test_a_manifest_without_a_guard_against_large_removals_gets_a_warning(cli, r
 def test_a_large_removal_fails_unless_it_is_allowed(compare):
     done = compare([cluster()], [cluster(hosts=HOSTS[:1])])
     assert done.code == 2
-    assert done.out.splitlines() == [f"a: host {host['name']} ({host['address']}) leaves" for host in HOSTS[1:]]
+    leaving = [f"a: host {host['name']} ({host['address']}) leaves" for host in HOSTS[1:]]
+    assert done.out.splitlines() == [*leaving, "a: spec.hosts: resets 4 hosts (m2, m3, w1 and 1 more) after an approval"]
     assert "spec.hosts: 4 of 5 hosts would be drained and wiped" in done.err
     assert compare([cluster()], [cluster(hosts=HOSTS[:1])], "--allow-removals").code == 0
 
@@ -198,7 +199,8 @@ def test_a_large_removal_fails_unless_it_is_allowed(compare):
 )
 def test_one_host_that_leaves_by_its_name_or_role_is_listed_and_passes(compare, entry, says):
     done = compare([cluster()], [cluster(hosts=[*HOSTS[:4], HOSTS[4] | entry])])
-    assert (done.code, done.out) == (0, f"a is valid: 5 hosts\na: host w2 (10.0.1.12) leaves, {says}\n")
+    effects = f"a: spec.hosts: resets w2\na: spec.hosts: adds {entry.get('name', 'w2')}\n"
+    assert (done.code, done.out) == (0, f"a is valid: 5 hosts\na: host w2 (10.0.1.12) leaves, {says}\n{effects}")
 
 
 def test_another_order_and_a_new_cluster_are_no_change(compare):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
@@ -33,6 +33,9 @@ from sealcluster.rules.kubeadm.spec_doubts import ignored_values
 from sealcluster.rules.versions import revisions
 from sealcluster.status.value_warnings import value_warnings
 
+if TYPE_CHECKING:
+    from sealcluster.cli.preview import Preview
+
 _UNGUARDED = (
     "if an edit or a Kustomize patch drops entries of spec.hosts, any number of hosts is drained and wiped without approval: "
     "remove spec.rollout.removalApproval"
@@ -40,6 +43,8 @@ _UNGUARDED = (
 
 _LISTED = ("HostLeaves", "VersionStep", "LowerMinimum", "NewPodNetwork", "ClusterVanishes")
 """The changes that are shown for a review, and are no errors."""
+_NEVER_ACCEPTED = ("ImmutableField", "ImpossibleVersion", "ImpossibleRemoval", "SecondPodNetwork")
+"""The changes for which a cluster refuses the whole edit."""
 
 
 def validate(
@@ -49,14 +54,19 @@ def validate(
     allow_removals: Annotated[bool, typer.Option("--allow-removals", help="With --previous: accept a large removal of hosts.")] = False,
     allow_rollback: Annotated[bool, typer.Option("--allow-rollback", help="With --previous: accept an older Kubernetes.")] = False,
     allow_unknown: Annotated[bool, typer.Option("--allow-unknown", help="With --previous: accept a change of unknown effect.")] = False,
+    fail_on_disruption: Annotated[
+        bool, typer.Option("--fail-on-disruption", help="With --previous: fail if the change may drain, restart or reset anything.")
+    ] = False,
 ) -> None:
     """Check manifests, without a connection to any host or registry, and without the state directory. Other kinds are skipped.
+
+    With --previous, it tells what each changed field drains, restarts or resets.
 
     Exits with code 2 if one is invalid, or if the change may be unsafe. To check hosts and images too, use `preflight -f` or `plan -f`.
     """
     if not previous:
         given = {"--allow-removals": allow_removals, "--allow-rollback": allow_rollback, "--allow-unknown": allow_unknown}
-        refuse_options("nothing is compared", given, "add --previous")
+        refuse_options("nothing is compared", given | {"--fail-on-disruption": fail_on_disruption}, "add --previous")
     for path in previous or ():
         is_available = path not in files if str(path) == "-" else path.expanduser().exists()
         if not is_available:
@@ -72,19 +82,21 @@ def validate(
     is_allowed = {
         "LargeRemoval": allow_removals,
         "Rollback": allow_rollback,
-        "ImmutableField": False,
-        "ImpossibleVersion": False,
-        "ImpossibleRemoval": False,
-        "SecondPodNetwork": False,
+        **dict.fromkeys(_NEVER_ACCEPTED, False),
         "UnknownEffect": allow_unknown,
     }
+    previews: list[Preview] = []
     changes, unchecked = [], [str(path) for path, _, _ in repository.unrendered]
     former = Repository(previous, follow=True) if previous else None
     if former is not None:
+        invalid = {error.cluster for error in repository.errors}
         unknown = list(_unknown_changes(repository, former, is_allowed=allow_unknown))
         changes = [*_compare(repository, former, is_allowed, is_read_whole=is_read_whole), *unknown]
         unchecked += [*(str(path) for path, _, _ in former.unrendered), *(change["file"] for change in unknown)]
-    _report(repository, former, changes, list(dict.fromkeys(unchecked)), output.format)
+        previews = _previews(repository, former, invalid, changes, is_read_whole=is_read_whole)
+    if fail_on_disruption:
+        repository.errors += [problem for preview in previews for problem in preview.refusals()]
+    _report(repository, former, changes, previews, list(dict.fromkeys(unchecked)), output.format)
     if repository.errors:
         raise typer.Exit(repository.errors[0].code)
 
@@ -140,8 +152,25 @@ def _unknown_changes(repository: Repository, former: Repository, *, is_allowed: 
         yield {"cluster": name, "file": file, "type": "UnknownEffect", "field": "", "message": message, "refused": not is_allowed}
 
 
-def _report(repository: Repository, former: Repository | None, changes: list[dict[str, Any]], unchecked: list[str], output: Format) -> None:
-    """Prints the valid clusters and the changes, then the errors."""
+def _previews(
+    repository: Repository, former: Repository, invalid: set[str], changes: list[dict[str, Any]], *, is_read_whole: bool
+) -> list[Preview]:
+    """Returns the effects on each cluster that would accept its edit. `invalid` has the names of the invalid ones."""
+    from sealcluster.cli.preview import previews  # noqa: PLC0415 - it loads the engine's rules
+
+    refused = {change["cluster"] for change in changes if change["type"] in _NEVER_ACCEPTED}
+    return list(previews(former, repository, refused, invalid, is_read_whole=is_read_whole))
+
+
+def _report(
+    repository: Repository,
+    former: Repository | None,
+    changes: list[dict[str, Any]],
+    previews: list[Preview],
+    unchecked: list[str],
+    output: Format,
+) -> None:
+    """Prints the valid clusters, the changes and their effects, then the errors."""
     clusters, invalid = [], {(error.file, error.cluster) for error in repository.errors}
     for name, (path, _, cluster) in repository.entries.items():
         file, hosts = display_name(path), len(cluster.spec.hosts)
@@ -153,10 +182,13 @@ def _report(repository: Repository, former: Repository | None, changes: list[dic
             echo(f"{cluster.name if repository.is_one_manifest else name} is valid: {hosts} host{'s' if hosts != 1 else ''}")
     if output is not Format.TEXT:
         errors = [error._asdict() for error in dict.fromkeys(repository.errors)]
-        compared = {} if former is None else {"previousClusters": list(former.entries)}
+        effects = [effect for preview in previews for effect in preview.data()]
+        compared = {} if former is None else {"previousClusters": list(former.entries), "effects": effects}
         emit({"valid": not errors, "clusters": clusters, **compared, "changes": changes, "unchecked": unchecked, "errors": errors}, output)
-    elif listed := [change for change in changes if change["type"] in _LISTED]:
-        echo("\n".join(f"{change['cluster']}: {change['message']}" for change in listed))
+    else:
+        listed = [f"{change['cluster']}: {change['message']}" for change in changes if change["type"] in _LISTED]
+        if lines := [*listed, *(line for preview in previews for line in preview.lines())]:
+            echo("\n".join(lines))
     repository.print_errors()
 
 

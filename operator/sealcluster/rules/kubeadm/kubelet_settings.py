@@ -87,14 +87,14 @@ def fields_that_need_a_drain(view: ClusterView, host: HostView) -> list[str]:
     known = view.updates.narrowing_settings
     if host.name not in known:
         present = _present(host)
-        known[host.name] = narrowing_fields(present, _wanted(view, host)) if present else []
+        known[host.name] = narrowing_fields(present, wanted_capacity(view, host)) if present else []
     return known[host.name]
 
 
 def states_to_delete(view: ClusterView, host: HostView) -> tuple[str, ...]:
     """Return the files in the kubelet's directory with which it would not start under the spec's settings."""
     present = _present(host)
-    return outdated_states(present, _wanted(view, host)) if present else ()
+    return outdated_states(present, wanted_capacity(view, host)) if present else ()
 
 
 def kubelet_warnings(view: ClusterView) -> Iterator[str]:
@@ -148,7 +148,7 @@ def _defaults_patch(cluster: ClusterInputs, host: HostView) -> dict[str, Any]:
     return sized if is_drained_anyway else kept
 
 
-def _wanted(view: ClusterView, host: HostView) -> Document:
+def wanted_capacity(view: ClusterView, host: HostView) -> Document:
     """Return the fields of the host's next configuration that decide its capacity. The user's own patches are not known here."""
     cluster = _kubelet_inputs(view)
     return _capacity(cluster, host, _defaults_patch(cluster, host))

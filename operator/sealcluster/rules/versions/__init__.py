@@ -8,6 +8,8 @@ runs, beside what its spec asks for.
 - What does a cluster run now, and why does that differ from its spec? `standing.py`
 - When does a minor version get no more fixes, and when is a warning due? `end_of_life.py`
 - What does an edit of a SealCluster in Git change, if no records are at hand? `revisions.py`
+- Which hosts does that edit drain, restart or reset? `effects.py`, which asks the rules of the rollout about `assumed_cluster.py`, for each
+  of `edit_steps.py`
 
 These rules serve the commands and the status, and have no phase of their own. They read `StateRecord.version`, `StateRecord.images` and
 `StateRecord.upgrade_path`. The version to which a single host goes next is decided in `rules/kubeadm/kubernetes_versions.py`.

@@ -37,10 +37,15 @@ def addresses(spec: SealClusterSpec) -> Iterator[tuple[tuple[object, ...], str]]
             yield (spec.endpoint.address, 0, site), "spec.endpoint.address"
 
 
+def is_wiped_at_deletion(spec: SealClusterSpec) -> bool:
+    """Return True if the deletion of the SealCluster resets its hosts."""
+    return spec.deletion_policy is DeletionPolicy.RESET and not spec.adopt
+
+
 def changes(before: SealClusterSpec, after: SealClusterSpec | None) -> Iterator[Change]:
     """Yield what the change of a spec does to its cluster. `after` is None if the SealCluster is gone."""
     if after is None:
-        is_wiped = before.deletion_policy is DeletionPolicy.RESET and not before.adopt
+        is_wiped = is_wiped_at_deletion(before)
         text = f"vanishes with deletionPolicy {before.deletion_policy}, so {'its hosts are wiped' if is_wiped else 'it runs on unmanaged'}"
         yield Change("ClusterVanishes", "", text, {"deletionPolicy": str(before.deletion_policy)})
         if is_wiped:
