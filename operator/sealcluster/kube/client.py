@@ -272,7 +272,8 @@ _VERBS = {"GET": "getting", "POST": "creating", "PUT": "replacing", "PATCH": "pa
 
 def _doing(verb: str, resource: Resource, namespace: str | None, name: str | None, subresource: str | None) -> str:
     if not name:
-        return f"listing {resource.plural}" + (f" in {namespace}" if namespace else "")
+        doing = "listing" if verb == "GET" else _VERBS[verb]
+        return f"{doing} {resource.plural}" + (f" in {namespace}" if namespace else "")
     what = f"{resource.kind} {namespace}/{name}" if namespace and resource.namespaced else f"{resource.kind} {name}"
     return f"{_VERBS[verb]} {what}" if subresource is None else f"{_VERBS[verb]} the {subresource} of {what}"
 

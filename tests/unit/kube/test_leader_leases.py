@@ -49,3 +49,8 @@ async def test_the_test_pod_is_tried_in_the_given_namespace(api):
 async def test_a_dead_webhook_refuses_the_test_pod(api):
     api.will(refusal(500, "InternalError", 'failed calling webhook "label.example.com": connection refused'))
     assert "label.example.com" in await pod_refusal(KubeClient(api.transport, attempts=1), "default")
+
+
+async def test_the_refusal_says_what_was_tried(api):
+    api.will(refusal(500, "InternalError", "failed calling webhook"))
+    assert (await pod_refusal(KubeClient(api.transport, attempts=1), "web")).startswith("creating pods in web: ")
