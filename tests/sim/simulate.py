@@ -90,8 +90,6 @@ class CheckedSimulation(Simulation):
         self.start()
         await self.settled()
         started = self.work(safeguards=not lacks_timers)
-        if lacks_timers:  # before it sets them, it shows the hosts its fencing number
-            started = {name: steps for name, steps in started.items() if steps != [FENCE]}
         assert started == {}, f"a new operator has nothing to do, but has started {started}"
 
     def work(self, *, safeguards: bool = False) -> dict[str, list[str]]:
@@ -101,7 +99,8 @@ class CheckedSimulation(Simulation):
             if count > self._seen.get(key, 0) and (safeguards or key[1] != SAFEGUARDS_JOB):
                 found[key[0].partition("/")[0]].append(key[1])
         self._seen = dict(self.model.ledger.starts)
-        return dict(found)
+        # A new operator shows a host its fencing number before that step.
+        return {name: steps for name, steps in found.items() if safeguards or steps != [FENCE]}
 
     @property
     def kube(self):

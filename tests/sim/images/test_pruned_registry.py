@@ -259,9 +259,7 @@ def test_a_command_prunes_before_it_ends(has_own_backup):
         await command(sim)
         assert sim.machine("m1").registry.served().unneeded
         await asyncio.sleep(DAY)
-        (taken,) = sim.machine("m1").snapshots
-        by_timer = replace(taken, number=taken.number + 1, revision=sim.kube.etcd.mark(sim.model.now()).revision, time=taken.time + DAY)
-        sim.machine("m1").snapshots = (by_timer,)
+        sim.machine("m1").snapshots = (max(sim.machine("m1").snapshots, key=lambda each: each.time),)  # only the timer's newest one stays
         await command(sim)  # it also replaces the old backup in the state directory, which needs the image
         assert served(sim, OLD) == []
 

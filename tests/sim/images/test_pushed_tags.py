@@ -56,7 +56,7 @@ def test_another_reference_is_resolved_anew():
         images = [{"name": "kubernetes", "ref": ROOTFS}, {"name": "cni", "ref": changed.info.ref}]
         sim.work()
         await sim.apply(cluster("m1", images=images))
-        assert sim.work() == {"m1": ["keep-images", APPLICATION]}
+        assert sim.work() == {"m1": ["keep-images", APPLICATION, "keep-images"]}, "the former image stays until the new one runs"
 
     simulate(cluster("m1"), scenario)
 

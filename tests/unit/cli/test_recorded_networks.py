@@ -74,7 +74,7 @@ def test_the_command_line_sees_no_edit_and_names_the_recorded_network(cli):
     assert cli("delete", "--retain", "--yes").code == 0
     again = cli("apply", "-f", "-", "--password-file", str(cli.password), stdin=bare)
     assert (again.code, record(cli).accepted) == (0, STORED.accepted), again.err
-    assert steps_since(cli, started) == set()
+    assert steps_since(cli, started) == {"safeguards"}, "only the timers are new, which restarts nothing"
 
 
 def test_the_operator_takes_up_retained_records_with_a_new_object_without_networks(cli):

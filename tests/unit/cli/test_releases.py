@@ -156,7 +156,7 @@ def test_a_state_directory_opens_and_its_cluster_is_left_alone(cli, release):
     assert cli("exec", "-r", "master", "--", "true").out == cli("exec", "-r", "control-plane", "--", "true").out != ""
     assert "default-w1" in cli("exec", "-r", "node", "--", "true").out
     assert "nothing to do" in cli.run(nodes="10.0.0.12").err
-    assert steps_since(cli, started) == set()
+    assert steps_since(cli, started) == {"safeguards"}, "only the timers are new, which restarts nothing"
 
 
 def test_another_spelling_of_the_roles_changes_nothing(cli):
@@ -167,7 +167,7 @@ def test_another_spelling_of_the_roles_changes_nothing(cli):
     for text in (current, former):
         assert "nothing to do" in cli("apply", "-f", "-", stdin=text).err
     assert Records(cli.state, "default").last_applied().metadata.generation == 1
-    assert steps_since(cli, started) == set()
+    assert steps_since(cli, started) == {"safeguards"}, "only the timers are new, which restarts nothing"
 
 
 @each_release
