@@ -120,6 +120,24 @@ def test_a_worker_stays_in_its_own_series(hosts):
     assert opened(hosts.copies()[-1]).manifest.revision == 6
 
 
+def test_a_later_series_makes_no_older_copy_the_newest(hosts):
+    hosts.renew(NOW, 5)
+    install(hosts.first, offering(series=(1,)))
+    hosts.renew(NOW - 1, 4)
+    assert revisions(hosts) == [5]
+    hosts.renew(NOW + 1, 3)  # etcd has gone back
+    hosts.renew(NOW - 1, 6)  # and then the clock
+    assert revisions(hosts) == [3, 6]
+
+
+@pytest.mark.parametrize("file", ["sealing/state.json", "snapshots/1.db"])
+def test_no_copy_is_offered_that_would_not_open(hosts, file):
+    hosts.snapshot(NOW, 1)
+    (hosts.first.state / file).write_text("{}")
+    assert (hosts.tick(hosts.first).returncode, hosts.blobs()) == (65, [])
+    assert f"{file} has changed" in failure(hosts.first)
+
+
 def test_a_full_disk_is_told_costs_no_copy_and_is_tried_again(hosts):
     hosts.renew(NOW, 1)
     hosts.snapshot(NOW + 1, 2)

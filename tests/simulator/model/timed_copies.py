@@ -102,9 +102,9 @@ def _renew(run: Execution, fetch: CopyFetch) -> bool:
             failures.append(error)
     if len(failures) == len(fetch.sources):
         raise failures[-1]
-    for copy in copies_in(offers)[:1]:
-        if copy.order > newest:
-            _store(machine, fetch, copy.file, offers[copy.file])
+    newer = [copy for copy in copies_in(offers) if copy.order > newest and (copy.revision > newest[1] or copy.time > newest[2])]
+    for copy in newer[:1]:
+        _store(machine, fetch, copy.file, offers[copy.file])
     return not failures
 
 

@@ -58,6 +58,16 @@ publish() {
 		"$layer" "$lines" >"$R$own/manifest" && add_blob "$R$own/manifest" _manifests/revisions && add_link _manifests/tags/newest/current
 }
 
+# check_members <number of a snapshot> <its bytes>: workers cannot look inside a backup, so one that does not open would displace their good ones.
+# An interrupted command may have replaced the records, and not yet this script.
+check_members() {
+	[ "$(stat -c %s "$snapshots/$1.db")" = "$2" ] || fail "$doing: $snapshots/$1.db has changed since it was verified" 65
+	for sealed_member in $members; do
+		digest_of "$sealing/$sealed_member" >/dev/null && [ "${listing#*"$hash"}" != "$listing" ] ||
+			fail "$doing: $sealing/$sealed_member has changed since the timer was set" 65
+	done
+}
+
 # offer_copy <number of a snapshot>: the former offer goes first, so that only one takes room.
 offer_copy() {
 	doing='offering a backup to the workers'
@@ -66,6 +76,7 @@ offer_copy() {
 	command -v openssl >/dev/null 2>&1 || fail "$doing: openssl is missing" 69
 	[ -d "$R$v2" ] || fail "$doing: the registry's content is missing in $tree" 66
 	read -r taken revision size of_version <"$snapshots/$1.proof" || fail "$doing: the snapshot $1 is gone" 66
+	check_members "$1" "$size"
 	withdraw_copy || fail "$doing: deleting the former one failed"
 	spare=$(spare_kib "$R$v2" "$reserve_mib") && [ "$spare" -gt $((size / 1024 + 4096)) ] ||
 		fail "$doing: it needs $((size / 1048576 + 4)) MiB above the kubelet's eviction threshold: $(disk_usage "$R$v2")" 73

@@ -87,10 +87,10 @@ fetch() {
 
 # A registry that is down is no failure while another one answers.
 renew() {
-	local newest offers='' offer answered='' address
+	local newest offers='' offer answered='' address revision taken
 	command -v openssl >/dev/null 2>&1 || fail 'openssl is missing'
 	newest=$(kept | grep -m 1 -F " $key_id-" | cut -d ' ' -f 1-3)
-	series=${newest%% *}
+	read -r series revision taken <<<"$newest"
 	for address in $sources; do
 		offer=$(offer_of "$address") && answered=1 && offers=$offers$offer$newline
 	done
@@ -99,6 +99,8 @@ renew() {
 		# shellcheck disable=SC2086 # the fields are words
 		set -- $offer
 		[ "$(printf '%s\n' "$newest" "$1 $2 $3" | sort -k1,1n -k2,2n -k3,3n | tail -n 1)" != "$newest" ] || break
+		# A series outranks the revision, but an old backup may have been signed for that of another worker.
+		[ "$2" -gt "${revision:--1}" ] || [ "$3" -gt "$taken" ] || continue
 		(fetch "${@:4}") </dev/null && return 0
 		answered=''
 	done < <(in_order <<<"$offers")
