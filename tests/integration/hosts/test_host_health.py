@@ -174,6 +174,7 @@ async def test_a_component_that_elects_no_leader_is_known(m1, flag, own):
         ((), True),
         (("repositories/pause/link",), True),
         (("repositories/sealcluster/parts/link", "blobs/sha256/ab/abc/data"), True),
+        (("repositories/sealcluster/backup/link", "blobs/sha256/ab/abc/data"), True),
         (("repositories/pause/link", "blobs/sha256/ab/abc/data"), False),
         (("repositories/sealcluster/operator/link", "blobs/sha256/ab/abc/data"), False),
     ],

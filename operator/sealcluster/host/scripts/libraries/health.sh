@@ -254,12 +254,12 @@ show_container() {
 		printf '%s\n' "$said" | tail -n 3 | cut -c 1-1000
 }
 
-# has_images <directory of a registry's tree>: does it have a blob, and a repository besides that of our parts?
+# has_images <directory of a registry's tree>: does it have a blob, and a repository besides those of our parts and backups?
 has_images() {
 	found=''
 	for repository in "$1"/repositories/* "$1"/repositories/sealcluster/*; do
 		case ${repository#"$1"/repositories/} in
-		sealcluster | sealcluster/parts) ;;
+		sealcluster | sealcluster/parts | sealcluster/backup) ;;
 		*) [ ! -d "$repository" ] || found=1 ;;
 		esac
 	done
