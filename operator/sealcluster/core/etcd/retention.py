@@ -18,9 +18,18 @@ DAYS = 9
 
 
 def ends_of_days(copies: Sequence[Snapshot | Backup]) -> list[int]:
-    """Return the places of the daily copies among these, of which the newest comes first."""
-    days = [copy.time // DAY for copy in copies]
-    return [place for place, day in enumerate(days) if place == 0 or day != days[place - 1]][:DAYS]
+    """Return the places of the daily copies among these, of which the newest comes first.
+
+    The copies of hosts whose clocks disagree go back and forth between two dates, and each of these counts once.
+    """
+    ends: dict[int, float] = {}
+    for place, copy in enumerate(copies):
+        day, times = copy.time // DAY, list(ends.values())
+        is_same_day = any(time // DAY == day for time in times[-1:])
+        has_swung_back = any(time // DAY == day and copy.time < time for time in times[-2:-1])
+        if not is_same_day and not has_swung_back and len(ends) < DAYS:
+            ends[place] = copy.time
+    return list(ends)
 
 
 def surplus(copies: Sequence[AnyCopy], keep: int, spared: Container[AnyCopy] = (), spare: float = math.inf) -> list[AnyCopy]:

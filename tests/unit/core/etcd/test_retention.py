@@ -45,6 +45,8 @@ BOTH = pytest.mark.parametrize("rule", [in_python, in_shell])
         "none was made for a year": ([0, 365, 366], 1, (), ROOM, set()),
         "the clock is a year ahead": ([-365, 0, 1], 1, (), ROOM, set()),
         "the clock was set back by a day": ([1, 0, 1, 2], 1, (), ROOM, set()),
+        "two hosts disagree on the date": ([0, -0.6, 0.1, -0.5, 0.2, 1], 1, (), ROOM, {2, 3, 4}),
+        "the clock was set back by three days": ([2.9, 1, 2, 3], 1, (), ROOM, set()),
         "there is just room": ([0, 1, 2], 1, (), 0, set()),
         "the oldest daily one makes room": ([0, 1, 2], 1, (), -1, {2}),
         "one that goes anyway makes room": ([0, 0.1, 1, 2], 1, (), -1, {1}),

@@ -7,8 +7,9 @@ surplus() {
 		function drop(place) { print name[place]; spare += size[place] / 1024 }
 		{
 			name[NR] = $1; size[NR] = $3
-			ends_day = NR == 1 || int($2 / 86400) != day
-			day = int($2 / 86400); days += ends_day
+			day = int($2 / 86400)
+			ends_day = !(days > 0 && day == int(ends[days] / 86400)) && !(days > 1 && day == int(ends[days - 1] / 86400) && $2 < ends[days - 1])
+			if (ends_day) ends[++days] = $2 + 0
 			if (NR <= keep + 0 || NF > 3) next
 			if (ends_day && days <= 9) daily[++count] = NR; else drop(NR)
 		}
