@@ -70,6 +70,19 @@ def backup_warnings(view: ClusterView) -> Iterator[str]:
         yield f"{OLD_BACKUP}: {old}"
     elif view.spec.etcd.backup is None and (why := _why_no_newer(view)):
         yield f"the backups outside the control plane are no longer renewed: {why}"
+    elif host := _only_host_with_keys(view):
+        yield (
+            f"the keys that open the backups on workers would be lost with {host}: "
+            "move the state directory to another machine and run the commands there, or set spec.etcd.backup"
+        )
+
+
+def _only_host_with_keys(view: ClusterView) -> str:
+    """Return the name of the only control-plane host if the state directory is on it and no S3 store has the records; else empty."""
+    if view.by_operator or view.spec.etcd.backup is not None or not keeps_copies(view):
+        return ""
+    own = host_of_directory(view)
+    return own.name if own is not None and [host.name for host in view.joined_control_plane] == [own.name] else ""
 
 
 def _old_backup(view: ClusterView) -> str:

@@ -50,14 +50,15 @@ def hosts_needing_safeguards(view: ClusterView) -> list[HostView]:
 def due_safeguards(view: ClusterView) -> list[HostView]:
     """Return those of these hosts that do not wait for the end of a command.
 
-    An operator has no end, and takes a moment in which nothing else runs. No timer goes on with former keys, whose backups may be useless.
+    An operator has no end, and takes a moment in which nothing else runs. No timer goes on with former keys, whose backups may be useless,
+    and none that would delete the last backup from before a step back.
     """
     is_calm = all(action.housekeeping for action in view.running.values()) and not is_before_first_snapshot(view)
     if view.inside or (view.by_operator and is_calm):
         return hosts_needing_safeguards(view)
     with_timer = (*view.joined_control_plane, *(view.hosts[name] for name in holders(view)))
-    has_former_keys = any(_has_former_keys(view, host) for host in with_timer)
-    return [host for host in hosts_needing_safeguards(view) if _has_former_keys(view, host)] if has_former_keys else []
+    is_urgent = any(_has_harmful_timer(view, host) for host in with_timer)
+    return [host for host in hosts_needing_safeguards(view) if _has_harmful_timer(view, host)] if is_urgent else []
 
 
 def safeguards_job(view: ClusterView, host: HostView) -> Job:
@@ -71,28 +72,29 @@ def safeguards_job(view: ClusterView, host: HostView) -> Job:
 
 
 def _digest(view: ClusterView, host: HostView) -> str:
-    """Return the digest of the host's safeguards. It ends with that of the keys in its backups."""
+    """Return the digest of the host's safeguards. It ends with `_urgent_part`."""
     if not host.is_control_plane:
         fetch = fetch_of(view, host)
-        return digest(repr(fetch), fetch.plain_login) + _keys(view)
+        return digest(repr(fetch), fetch.plain_login) + _urgent_part(view, host)
     if _keeps_records(view):
         # Mounts are recorded and dropped without any change to the cluster, so that reaches the copy only together with something else.
         records = _records(view, view.state.with_mounts({name: {} for name, entry in view.state.inventory.items() if entry.mounts}))
     else:  # only backups hold them, and a rebuild takes the operator's own
         records = json.dumps([view.state.generation, view.state.accepted, dict(view.labels)], sort_keys=True)
     series = series_in_use(view) if _offers(view, host) else ()
-    return digest(records, repr(_schedule(view, host)), *series) + _keys(view)
+    return digest(records, repr(_schedule(view, host)), *series) + _urgent_part(view, host)
 
 
-def _keys(view: ClusterView) -> str:
-    """Return the digest of the keys in new backups, or one that stands for a cluster without backups."""
-    return keys_digest(view.pki) if keeps_copies(view) else "0" * len(keys_digest(view.pki))
+def _urgent_part(view: ClusterView, host: HostView) -> str:
+    """Return the digest of the keys in new backups, or one for a cluster without backups. A worker's covers the latest step back too."""
+    keys = keys_digest(view.pki) if keeps_copies(view) else "0" * len(keys_digest(view.pki))
+    return keys if host.is_control_plane else digest(keys, repr(view.state.steps_back[-1:]))[: len(keys)]
 
 
-def _has_former_keys(view: ClusterView, host: HostView) -> bool:
-    """Return whether the host has a timer from before the keys have changed, or backups were turned on or off."""
+def _has_harmful_timer(view: ClusterView, host: HostView) -> bool:
+    """Return whether the host has a timer from before the keys have changed, backups were turned on or off, or etcd has gone back."""
     last = host.last_run(SAFEGUARDS_JOB)
-    return last is not None and last.digest != REMOVAL.digest and not last.digest.endswith(_keys(view))
+    return last is not None and last.digest != REMOVAL.digest and not last.digest.endswith(_urgent_part(view, host))
 
 
 def _keeps_records(view: ClusterView) -> bool:

@@ -94,6 +94,7 @@ EARLIER_RELEASE = state(unknown={"backs_up": False})
 KEYS_SNAPSHOT = ran("m1", KEYS_JOB, keys_digest(ACCEPTED))
 NO_SNAPSHOT = [failed(f"etcd-snapshots/{name}/take") for name in CONTROL_PLANE.split()]
 ON_M1 = [having(own_boot_id="here"), facts("m1", boot_id="here")]
+ONE_AND_ONE = [sized(1, 1), having(pki=KEYS), snapshots("m1", snapshot(100)), free("w1", 80_000), holding("w1", 100), in_directory(100)]
 
 
 @table(
@@ -297,6 +298,12 @@ def test_whether_a_command_waits_for_the_s3_store(situation, waits):
         "no worker in a self-managed cluster": ([workers(0), INSIDE], Says("state directory", "--take")),
         "no worker under the command line": ([workers(0), in_directory(100)], None),
         "that runs on a control-plane host": ([workers(0), in_directory(100), ON_M1], Says("add a worker")),
+        "other control-plane hosts have the keys too": ([STORED, in_directory(100), ON_M1], None),
+        "the keys are only on that host": ([ONE_AND_ONE, ON_M1], Says("would be lost with m1", "state directory")),
+        "an S3 store has them too": ([ONE_AND_ONE, ON_M1, backup_store()], None),
+        "they are on a workstation": (ONE_AND_ONE, None),
+        "they are on the worker": ([ONE_AND_ONE, having(own_boot_id="here"), facts("w1", boot_id="here")], None),
+        "an operator runs on that host": ([ONE_AND_ONE, ON_M1, INSIDE], None),
         "no room": (free("w1 w2 w3", 14_000), Says("eviction threshold")),
         "no room for the next": ([holding("w1", 99), free("w1 w2 w3", 14_000)], Says("no longer renewed", "eviction threshold")),
         "an S3 store gets the next": ([holding("w1", 99), free("w1 w2 w3", 14_000), backup_store()], None),

@@ -141,6 +141,7 @@ def test_which_workers_fetch_backups(situation, changes):
         "but not after a change of the keys": ([ALL_SET, having(pki=ACCEPTED)], "m1 m2 m3 w1 w2"),
         "only a worker has the former keys": ([ALL_SET, having(pki=ACCEPTED), set_up("m1 m2 m3 w1")], "w2"),
         "backups are turned off": ([ALL_SET, OFF], "m1 m2 m3 w1 w2"),
+        "etcd has gone back, so a backup must be spared": ([ALL_SET, state(steps_back=(1.0,))], "w1 w2"),
         "an operator sets them at once": (OUTSIDE, "m1 m2 m3 w1 w2"),
         "it has other work": ([OUTSIDE, under_way(Action("etcd-snapshots", TAKE_FIRST, "m1"))], ""),
         "it is still creating the cluster": ([OUTSIDE, snapshots(CONTROL_PLANE)], ""),
