@@ -106,4 +106,4 @@ def _for_object(body: Body, lease: Lease | Presence) -> Presence:
 
 
 def _look_at_operator(namespace: str) -> str:
-    return f"start the operator again; see `kubectl -n {namespace} get deployments,pods`"
+    return f"start the operator again, or read in its log what it waits for; see `kubectl -n {namespace} get deployments,pods`"

@@ -72,3 +72,11 @@ def test_an_operator_that_may_not_write_it_works_without_naming_it(caplog):
 
     run(scenario)
     assert "Let it get, create and update Lease operators/seal" in caplog.text
+
+
+def test_the_remedy_also_fits_an_operator_that_runs_and_waits_for_its_crd():
+    async def scenario(plane):
+        (presence,) = await PresenceReader(plane.clock.now).of_all(plane.client, [BODY])
+        assert "read in its log what it waits for" in presence.remedy
+
+    run(scenario)
