@@ -26,7 +26,7 @@ ConditionPathExists={_SCRIPT}
 [Service]
 Type=oneshot
 Environment=PATH={PATH}
-ExecStart={{shell}} {_SCRIPT}
+ExecStart={{interpreter}} {_SCRIPT}
 TimeoutStartSec=3600
 SyslogLevel=notice
 LogLevelMax=notice
@@ -144,10 +144,10 @@ class SetSafeguards(Op):
             for name, content in {**self.offer.members, **keys}.items():
                 inputs.place(f"{_SEALING}/{name}", content)
         if self.schedule is not None:
-            service = _SERVICE.format(task="snapshot of etcd, if one is due", shell="/bin/sh")
+            service = _SERVICE.format(task="snapshot of etcd, if one is due", interpreter="/bin/sh")
             _place_timer(inputs, _snapshots(self.schedule, self.offer), service, self.schedule.tick, self.schedule.offset)
         elif self.fetch is not None:
-            service = _SERVICE.format(task="backup of etcd, if there is a newer one", shell="/bin/bash")
+            service = _SERVICE.format(task="backup of etcd, if there is a newer one", interpreter="/bin/bash")
             _place_timer(inputs, _fetches(self.fetch), service, FETCH_TICK, FETCH_TICK // 2)
         return inputs
 
