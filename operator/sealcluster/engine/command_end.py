@@ -21,6 +21,7 @@ from sealcluster.phases.keep_images import storing_images
 from sealcluster.phases.prune_registry import pruning
 from sealcluster.phases.repair_hosts import RepairHosts
 from sealcluster.rules.disruption.trial import awaits_verdict
+from sealcluster.rules.joins.missing_nodes import is_node_undecided
 from sealcluster.rules.names import PULL_IMAGES
 from sealcluster.rules.repair.drift_repair import is_dns_undecided
 from sealcluster.rules.self_managed.handover import can_leave_to_operator, waits_only_for_workers
@@ -32,6 +33,8 @@ from sealcluster.status.requests import requests
 
 LAST_LINES = 20
 """Lines of a failed step's output with which a command ends."""
+TIME_FOR_REPAIRS = 1800.0
+"""Seconds for which a command waits for repairs while an update needs a person. No wait is reported as overdue beside that problem."""
 AFTER_STOP = Audience(ManagedBy.COMMAND_LINE, resume="the command again")
 
 
@@ -96,12 +99,18 @@ def _needs_user(report: Report) -> bool:
 
 def _awaits_repair(report: Report) -> bool:
     """Returns True while a repair only waits for time to pass, and all that needs a person is an update. The next command would wait anew."""
-    reasons = {problem.reason for problem in report.problems if problem.terminal}
-    if report.assessment.paused or not reasons <= {Reason.AWAITING_APPROVAL, Reason.OUTSIDE_MAINTENANCE_WINDOW}:
+    if report.assessment.paused or report.view.observed_for >= TIME_FOR_REPAIRS:
+        return False
+    if not all(_holds_only_update(problem) for problem in report.problems if problem.terminal):
         return False
     repairs = (action for name in (DriftRepair.name, RepairHosts.name) for action in report.plans.get(name, PhasePlan()).actions)
     is_timed = any(action.awaited is not None and action.awaited.kind is Kind.TIME for action in repairs)
-    return is_timed or (report.view.cluster.reachable and is_dns_undecided(report.view))
+    return is_timed or (report.view.cluster.reachable and (is_dns_undecided(report.view) or is_node_undecided(report.view)))
+
+
+def _holds_only_update(problem: Problem) -> bool:
+    """Returns True for an approval, a window, or an image that cannot be had. What runs is repaired without them."""
+    return problem.reason in (Reason.AWAITING_APPROVAL, Reason.OUTSIDE_MAINTENANCE_WINDOW) or problem.phase == PULL_IMAGES
 
 
 def how_to_clean(view: ClusterView) -> str:

@@ -36,6 +36,11 @@ def hosts_with_deleted_node(view: ClusterView) -> list[HostView]:
     return [host for host in view.desired_hosts if _node_was_deleted(host) and view.joined(host)]
 
 
+def is_node_undecided(view: ClusterView) -> bool:
+    """Return True while a joined host's Node has been missing too briefly to count as deleted."""
+    return not view.adopted and any(host.node_missing and not _node_was_deleted(host) and view.joined(host) for host in view.desired_hosts)
+
+
 def _node_was_deleted(host: HostView) -> bool:
     """Return True if the host's Node has been missing for a while, or was registered anew with another pod network."""
     stays_missing = host.node_missing >= NODE_MISSING and host.node_missing_for >= NODE_REGISTERED_WITHIN
