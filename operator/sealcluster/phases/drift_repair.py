@@ -31,7 +31,8 @@ from sealcluster.core.paths import API_SERVER_MANIFEST, ETCD_MANIFEST, MANIFESTS
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.repair.symptoms import KUBELET
 from sealcluster.core.rollout.running_spec import as_running_spec
-from sealcluster.core.safety.permits import UPKEEP
+from sealcluster.core.safety.activities import Activity
+from sealcluster.core.safety.permits import UPKEEP, Permit
 from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.render.kubeadm.documents import render_init
@@ -92,6 +93,14 @@ class DriftRepair(Phase):
             problems += self._units_left_stopped(view, host)
         under_repair = {action.host for action in actions if action.type is not CREATE}
         return PhasePlan(tuple(actions), tuple(problems), done=len(hosts) - len(under_repair), total=len(hosts))
+
+    def permit_of(self, view: ClusterView, action: Action) -> Permit:
+        """Let the control plane's units start during a restore of etcd, which cannot end without containerd and the kubelet.
+
+        No former etcd starts with them, because the restore takes all static pods aside before it replaces any data.
+        """
+        is_needed_by_restore = action.type is START and view.hosts[action.host].was_control_plane
+        return self.permit.also_during(Activity.RESTORE) if is_needed_by_restore else self.permit
 
     def _creations(self, view: ClusterView) -> Iterator[Action]:
         """Yield the actions that bring CoreDNS and kube-proxy back."""
