@@ -179,6 +179,14 @@ def available_before(pods: Sequence[Object], now: float, settle: float) -> int:
     return sum(not has_crashed(pod) or now - since >= settle for pod, since in ready)
 
 
+def seconds_in_doubt(pods: Sequence[Object], now: float, settle: float) -> float:
+    """Return in how many seconds it shows whether a workload works, if all its Ready pods have only just started; else 0."""
+    ages = [now - since for pod in pods if (since := ready_since(pod)) is not None and available_before([pod], now, settle)]
+    if not ages or max(ages) < 0:  # the clock of its host is ahead
+        return 0.0
+    return max(0.0, min(STEADY, settle) - max(ages))
+
+
 def common_labels(pods: Sequence[Object]) -> Mapping[str, str]:
     """Return the labels that all these pods have."""
     first, *others = (pod["metadata"].get("labels") or {} for pod in pods)

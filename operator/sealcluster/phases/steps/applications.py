@@ -18,6 +18,7 @@ from sealcluster.core.rollout.applications import (
     owners_of,
     pods_by_workload,
     ready_since,
+    seconds_in_doubt,
     without_credentials,
     workload_with,
 )
@@ -57,6 +58,10 @@ async def _workloads_on(context: Context, view: ClusterView, node: str) -> dict[
     daemon_sets = owners_of(daemon_pods, node)
     owners, nodes = owners_of(pods) | daemon_sets, dict.fromkeys(daemon_sets, node)
     results = await read_workloads(api, owners, nodes)
+    new = [found for key, found in results.items() if isinstance(found, Found) and key not in view.state.moved.workloads]
+    if pause := max((seconds_in_doubt(found.pods, context.clock.now(), settle_seconds(view.spec)) for found in new), default=0.0):
+        await context.clock.sleep(pause)  # a workload that has never worked is Ready until its first crash, and must not stop the rollout
+        results = await read_workloads(api, owners, nodes)
     now, workloads = context.clock.now(), {}
     for key, owner in owners.items():
         found = results[key]

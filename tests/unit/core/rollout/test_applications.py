@@ -1,6 +1,13 @@
 """Which pods count for the built-in gate, and what the status may quote of their errors."""
 
-from sealcluster.core.rollout.applications import STEADY, available_before, seconds_to_prove, without_credentials, workload_of
+from sealcluster.core.rollout.applications import (
+    STEADY,
+    available_before,
+    seconds_in_doubt,
+    seconds_to_prove,
+    without_credentials,
+    workload_of,
+)
 from tables import table
 
 NOON = 1_800_014_400.0
@@ -46,6 +53,21 @@ def test_the_workload_of_a_pod(found, workload):
 )
 def test_a_pod_that_has_crashed_must_prove_more(found, ready_for, counts, seconds):
     assert (available_before([found], NOON + ready_for, 60), seconds_to_prove(found, 60)) == (counts, seconds)
+
+
+@table(
+    "pods, ready_for, settle, seconds",
+    {
+        "it has just started": ([pod()], 1, 60, STEADY - 1),
+        "the gate asks for less": ([pod()], 1, 3, 2),
+        "it has run for long enough": ([pod()], STEADY + 1, 60, 0),
+        "it is not Ready": ([pod(ready="False")], 1, 60, 0),
+        "it is between two crashes": ([pod(ended={"exitCode": 1})], 1, 60, 0),
+        "the clock of its host is ahead": ([pod()], -100, 60, 0),
+    },
+)
+def test_a_drain_waits_to_see_whether_a_new_workload_works(pods, ready_for, settle, seconds):
+    assert seconds_in_doubt(pods, NOON + ready_for, settle) == seconds
 
 
 @table(
