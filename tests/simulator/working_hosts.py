@@ -70,7 +70,7 @@ class WorkingHosts:
     def _is_cut_off(self, kube: ModelKube, machine: Machine) -> bool:
         """Return True if the machine's pods reach those of no other host. Of another network than the built-in one, nobody can prove that."""
         network = self._model.control_planes.pod_network
-        broken = network.closed_tunnels | network.small_packets_only
+        broken = network.closed_tunnels | network.small_packets_only | network.not_forwarding
         if not broken or not self._has_built_in_network:
             return False
         others = [node.machine for node in kube.nodes.values() if node.machine != machine.name and node.ready]

@@ -125,6 +125,8 @@ async def type_steps(admin: Administrator, steps: Sequence[str]) -> None:
             output = json.dumps(manifest)
         elif found := re.fullmatch(r'add the annotation (\S+): "(\S+)" to the SealCluster, and apply it again', step):
             await _sealcluster(admin, ["apply", "-f", "-"], json.dumps(_manifest(admin, annotations={found[1]: found[2]})))
+        elif step == "create it again":  # the ending checks that the deletion leaves what a creation needs: clean machines, and no records
+            assert admin.manager.deleting, "the cluster still exists"
         else:
             raise AssertionError(f"nobody can type {step!r}")
 
