@@ -23,12 +23,14 @@ def reason_to_keep_cordon(view: ClusterView, host: HostView) -> Wait | None:
     """Return the proof that is missing before the host may take pods, or None.
 
     A host that fails like all others is uncordoned. Pods have no better place, and those on the host's network may bring the cure.
+    But a host that fails its own tests may be why the others are cut off, so those do not excuse it.
     """
     service = service_of(view, host)
     if service in _PASSED and not host.untested:
         return None
     others = (each for each in view.desired_hosts if each.name != host.name and view.joined(each) and not each.set_aside)
-    if service.fails and all(service_of(view, each).fails for each in others):
+    theirs = (service_of(view, each) for each in others)
+    if service.fails and all(each.fails and (service, each) != (Service.SICK, Service.CUT_OFF) for each in theirs):
         return None
     return waits.service(view, host) if service.fails else waits.for_health(f"a test pod to work on {host.name}", host.name)
 
