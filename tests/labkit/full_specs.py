@@ -80,6 +80,8 @@ def _values(field, path, *, with_defaults):
     for one, others in re.findall(r"^!has\(self\.(\w+)\) \|\| !\((.*)\)$", _rules(field), re.MULTILINE):  # it excludes all of them
         with_it = {name: choice for name, choice in choices.items() if name not in re.findall(r"self\._*([a-zA-Z]+)", others)}
         del choices[one]
+        for needs_it in re.findall(rf"^has\(self\.{one}\) \|\| !has\(self\.(\w+)\)$", _rules(field), re.MULTILINE):
+            del choices[needs_it]
         return [*_combined(choices), *_combined(with_it)]
     return _combined(choices)
 

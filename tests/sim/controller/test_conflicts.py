@@ -8,6 +8,7 @@ import pytest
 
 from sealcluster.core.errors import Fenced
 from sealcluster.core.ports import PKI
+from sealcluster.rules.etcd.safeguards import hosts_needing_safeguards
 from simulator import clock, scenarios, specs
 from simulator.simulation import Simulation
 
@@ -84,7 +85,7 @@ def test_a_conflict_that_passes_is_no_failure(caplog):
 def test_a_take_over_that_is_noticed_while_looking_ends_the_engine():
     async def scenario(sim):
         operator = sim.start()
-        await sim.until(scenarios.ready, 3600)
+        await sim.until(lambda report: report.ready and not hosts_needing_safeguards(report.view), 3600)
         record = sim.management.history[-1]
         await sim.management.save_state(replace(record, fence=record.fence + 1, holder="another"), str(sim.management.version))
         sim.model.machine("m1").fence = record.fence + 1

@@ -47,6 +47,7 @@ async def created(plane, fault=None):
     if fault is not None:
         await fault(plane)
     await plane.until(plane.ready, 3600)
+    await asyncio.sleep(60)  # the hosts' timers follow Ready
 
 
 @pytest.fixture(scope="module")

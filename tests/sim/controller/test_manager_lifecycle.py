@@ -246,6 +246,7 @@ def test_a_deletion_that_waits_for_one_host_does_not_log_in_to_the_released_ones
 
 def test_a_retained_cluster_is_taken_up_by_the_same_object_made_again_while_nobody_watched():
     async def tell(plane):
+        await asyncio.sleep(100)  # the hosts' timers follow Ready
         known, done = plane.record().cluster_id, steps(plane)
         plane.delete()
         await plane.until(lambda: plane.object() is None, 600)

@@ -7,6 +7,7 @@ import pytest
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.ops import Job, KubeadmReset, PutFiles
+from sealcluster.rules.names import SAFEGUARDS_JOB
 from sim.simulate import cluster, job_runs, simulate
 from simulator import specs
 from simulator.model import content_ops, observe
@@ -28,7 +29,7 @@ def test_hosts_get_few_jobs_and_observations(monkeypatch, edit, jobs, observatio
 
     def counted(name, function):
         def call(*arguments):
-            counts[name] += 1
+            counts["timers" if name == "jobs" and arguments[1].step == SAFEGUARDS_JOB else name] += 1
             return function(*arguments)
 
         return call
@@ -39,7 +40,8 @@ def test_hosts_get_few_jobs_and_observations(monkeypatch, edit, jobs, observatio
             counts.clear()
             await sim.apply(edit)
         assert 0 < counts["jobs"] <= jobs, counts
-        assert 0 < counts["observations"] <= observations, counts
+        assert counts["timers"] <= len(HOSTS), "a host's timer is set once, and the host is observed afterwards"
+        assert 0 < counts["observations"] <= observations + counts["timers"], counts
 
     monkeypatch.setattr(ModelHost, "run", counted("jobs", ModelHost.run))
     monkeypatch.setattr(observe, "host_facts", counted("observations", observe.host_facts))

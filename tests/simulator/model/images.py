@@ -101,7 +101,8 @@ class ModelImages:
                 f"pulling {ref}: 503 Service Unavailable", reason=Reason.IMAGE_PULL_FAILED, remedy="no action needed: the pull is retried"
             )
         is_pushed = not ref.startswith("kubernetes:") and (ref, arch) in self.images  # such as Flannel, which the model cannot build
-        if is_built_in(ref) and not add_on_name(ref) and not is_pushed and not (origin and origin.docker_hub):
+        is_released = not ref.endswith(".404")  # stands for a version that Kubernetes never had
+        if is_built_in(ref) and is_released and not add_on_name(ref) and not is_pushed and not (origin and origin.docker_hub):
             self.add(self._build(ref, arch, origin or Origin()))
             if digest not in ("", self.images[ref, arch].info.digest):
                 raise TerminalError(f"building {ref}: the result is not {digest}", reason=Reason.IMAGE_CORRUPT)

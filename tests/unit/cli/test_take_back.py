@@ -396,7 +396,7 @@ def test_a_new_worker_that_does_not_answer_is_left_to_the_operator(own):
 def test_a_command_hands_the_cluster_over_when_its_time_is_up(own):
     own.patch([{"op": "add", "path": "/spec/hosts/-", "value": SILENT_WORKER}])
     assert own.cli("take-back").code == 0
-    done = own.cli("retry", "--timeout", "45s")
+    done = own.cli("retry", "--timeout", "55s")  # no step runs then
     own.pass_time(30)
     assert (done.code, "the same command again" in done.err, is_managed_inside(own)) == (1, True, True), done.err
 

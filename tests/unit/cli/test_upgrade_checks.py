@@ -25,7 +25,7 @@ def test_plan_lists_removed_apis_and_refused_gates(cli, tmp_path):
 
     file.write_text(yaml.safe_dump(document).replace(ROOTFS, NEWER))
     planned = cli("plan", "-f", str(file))
-    assert planned.code == 0
+    assert planned.code == errors.BLOCKED, "the loss of that API needs an approval"
     assert removed in planned.out
     assert "check flags and feature gates against v1.35.2" in planned.out
     assert "ask-programs" not in model.machine("a").journal

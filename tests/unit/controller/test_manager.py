@@ -29,7 +29,7 @@ async def nothing() -> None:
 
 
 def adapters() -> Any:
-    return SimpleNamespace(clock=VirtualClock(), close=nothing)
+    return SimpleNamespace(clock=VirtualClock(), close=nothing, backup_folder=lambda _namespace, _name: None)
 
 
 @pytest.mark.parametrize(

@@ -18,12 +18,19 @@ def repair_needs_running_spec(view: ClusterView) -> bool:
     if not is_what_runs or ran.in_force or not view.images or view.deleting:
         return False
     if view.rebuilding:
-        return missing_approval(view, "") is not None
+        return missing_approval(view, "") is not None and not _was_corrected_for_snapshot(view)
     if any(view.version_of(host) != ran.version for host in view.joined_control_plane):
         return False
     if any(needs_repair(view, image) and awaited_by_network(view, image, "") for image in view.applications):
         return True
     return _has_returning_worker(view) and view.version != ran.version and is_put_off(view)
+
+
+def _was_corrected_for_snapshot(view: ClusterView) -> bool:
+    """Return True if an edit has put another image of Kubernetes in, which has the snapshot's version. The former one then never ran."""
+    ran = view.state.ran
+    former = ran.images.get(view.rootfs.name) if view.rootfs is not None else None
+    return view.rootfs is not None and former is not None and former.ref != view.rootfs.ref and view.version == ran.version
 
 
 def is_repair_unfinished(view: ClusterView) -> bool:

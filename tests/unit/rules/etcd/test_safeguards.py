@@ -28,6 +28,7 @@ from unit.core.situations import (
     facts,
     having,
     host_spec,
+    image,
     job,
     names_of,
     on,
@@ -39,6 +40,7 @@ from unit.core.situations import (
     state,
     under_way,
     unreachable,
+    wanted,
 )
 
 from .test_backup_copies import ACCEPTED, OFF, copy, free, holding, workers
@@ -142,9 +144,10 @@ def test_which_workers_fetch_backups(situation, changes):
         "only a worker has the former keys": ([ALL_SET, having(pki=ACCEPTED), set_up("m1 m2 m3 w1")], "w2"),
         "backups are turned off": ([ALL_SET, OFF], "m1 m2 m3 w1 w2"),
         "etcd has gone back, so a backup must be spared": ([ALL_SET, state(steps_back=(1.0,))], "w1 w2"),
-        "an operator sets them at once": (OUTSIDE, "m1 m2 m3 w1 w2"),
-        "it has other work": ([OUTSIDE, under_way(Action("etcd-snapshots", TAKE_FIRST, "m1"))], ""),
-        "it is still creating the cluster": ([OUTSIDE, snapshots(CONTROL_PLANE)], ""),
+        "an operator sets them at once": ([OUTSIDE, wanted(image())], "m1 m2 m3 w1 w2"),
+        "it does not know the images yet": (OUTSIDE, ""),
+        "it has other work": ([OUTSIDE, wanted(image()), under_way(Action("etcd-snapshots", TAKE_FIRST, "m1"))], ""),
+        "it is still creating the cluster": ([OUTSIDE, wanted(image()), snapshots(CONTROL_PLANE)], ""),
         "an operator inside never waits": ([INSIDE, snapshots(CONTROL_PLANE)], "m1 m2 m3 w1 w2"),
     },
 )
