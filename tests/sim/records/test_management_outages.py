@@ -134,7 +134,9 @@ def test_a_host_that_is_powered_on_while_the_records_are_awaited_is_not_taken_ou
         await asyncio.wait_for(has_begun.wait(), 900)
         await asyncio.sleep(3)
         sim.model.power_on(sim.machine("w1"))
-        await asyncio.sleep(50)
+        for _ in range(50):  # the model's Nodes change only when somebody looks
+            await asyncio.sleep(1)
+            sim.model.control_planes.sync_nodes(sim.kube, sim.model.now())
         setattr(sim.management, outage, False)
         await without_a_trace(sim)
         assert "workload: free w1" not in sim.operators[-1].effects.names

@@ -47,8 +47,8 @@ def secret(cli, name, key):
     return base64.b64decode(objects(cli)[name]["data"][key]).decode()
 
 
-def operate(cli, until, seconds=3000.0):
-    """An operator looks after the plane's SealCluster until its status says so; the status."""
+def operate(cli, until, seconds=3000.0, afterwards=0.0):
+    """An operator looks after the plane's SealCluster until its status says so, and for some seconds afterwards; the status."""
 
     async def work():
         manager = Manager(KubeClient(cli.environment.kube), ModelAdapters(cli.environment), "operator-1")
@@ -60,6 +60,7 @@ def operate(cli, until, seconds=3000.0):
                 manager.on_event(kind, body)
                 assert manager.healthy
                 if until(body.get("status") or {}):
+                    await clock.sleep(afterwards)
                     return body["status"]
                 assert clock.now() < deadline, body.get("status")
         finally:
@@ -89,7 +90,7 @@ def test_the_operator_takes_over_and_only_removes_the_timer(cli):
     assert done.code == 0, done.err
     assert "default is handed over" in done.err
     assert json.loads(secret(cli, "default-state", "state.json"))["fence"] == fence + 1  # what still runs elsewhere is superseded
-    status = operate(cli, is_ready)
+    status = operate(cli, is_ready, afterwards=60)  # the timers follow Ready
     assert status["nodes"]["ready"] == 2
     assert status.get("plan") is None
     assert_only_the_timer_changed(cli, starts)
@@ -185,7 +186,7 @@ def test_pivot_refuses_while_the_operator_has_other_records(made, tmp_path):
     assert made("retry").code == 0  # the cluster still belongs to the command line
     del made.environment.kube.store.objects["sealclusters", "clusters", "default"]
     assert made(*PIVOT).code == 0
-    assert operate(made, is_ready)["nodes"]["ready"] == 1
+    assert operate(made, is_ready, afterwards=60)["nodes"]["ready"] == 1
 
 
 def test_pivot_resumes_after_any_outage(made):
@@ -216,7 +217,7 @@ def test_pivot_resumes_after_any_outage(made):
     assert broken > 3
     assert tried.code == 0
     starts = dict(made.environment.model.ledger.starts)
-    operate(made, is_ready)
+    operate(made, is_ready, afterwards=60)
     assert_only_the_timer_changed(made, starts)
 
 
@@ -230,7 +231,7 @@ def test_a_refused_object_cancels_the_handover(made, plural):
     assert made.run().code == 0
     assert made(*PIVOT).code == 0
     starts = dict(made.environment.model.ledger.starts)
-    operate(made, is_ready)
+    operate(made, is_ready, afterwards=60)
     assert_only_the_timer_changed(made, starts)
     del made.environment.kube.store.objects["sealclusters", "clusters", "default"]
     stale = made(*PIVOT)  # an operator has worked on it since
@@ -244,6 +245,6 @@ def test_the_operator_finishes_a_cluster_that_run_began(cli):
     cli.environment.interrupt_after = 30.0
     assert cli.run().code == 130
     assert cli(*PIVOT).code == 0
-    operate(cli, is_ready)
+    operate(cli, is_ready, afterwards=60)
     assert cli.environment.model.ledger.violations == []
     assert set(cli.environment.model.ledger.init_successes.values()) == {1}

@@ -189,7 +189,7 @@ def test_the_operator_takes_up_the_objects_of_a_release(cli, release):
             cli.environment.run(client.apply(resource, status, "clusters", subresource="status"))
             # Only a status of today's operator can be Ready for the next generation.
             cli.environment.run(client.patch(resource, metadata["name"], {"spec": {"deletionPolicy": "Reset"}}, "clusters"))
-    status = operate(cli, lambda status: is_ready(status) and status["observedGeneration"] == 2)
+    status = operate(cli, lambda status: is_ready(status) and status["observedGeneration"] == 2, afterwards=60)  # the timers follow Ready
     assert status["nodes"]["controlPlane"] == "1/1"
     assert "masters" not in status["nodes"]
     assert steps_since(cli, started) == {"safeguards"}, "the timers get their new manager"
