@@ -69,7 +69,7 @@ from sealcluster.rules.etcd.restore import before_restore
 from sealcluster.rules.hosts.environment import application_env, host_env
 from sealcluster.rules.hosts.rootfs_files import application_files
 from sealcluster.rules.missing_inputs import is_held
-from sealcluster.rules.names import PULL_IMAGES, REACHABLE_API_SERVER, running_job
+from sealcluster.rules.names import PULL_IMAGES, REACHABLE_API_SERVER, awaits_images, running_job
 from sealcluster.rules.records.running_spec import with_running_application
 from sealcluster.rules.rollout.approval import awaited_by_network
 
@@ -160,8 +160,7 @@ class ApplicationImages(Phase):
 
     def _with_restorations(self, view: ClusterView, plan: PhasePlan) -> PhasePlan:
         """Return the plan with a repair of each add-on that has lost objects, and that is not about to be applied."""
-        are_images_coming = not view.images and all(failure.problem.phase != PULL_IMAGES for failure in view.failures.values())
-        if are_images_coming or not view.cluster.reachable:
+        if awaits_images(view) or not view.cluster.reachable:
             return plan
         restoring = {action.subject for action in view.running.values() if action.type is RESTORE}
         wait = waits.for_time("its deleted objects to be restored")

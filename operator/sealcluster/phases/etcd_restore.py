@@ -88,7 +88,7 @@ from sealcluster.rules.etcd.restore_checks import (
     restore_from_outside,
     second_cluster_problems,
 )
-from sealcluster.rules.names import ETCD_RESTORE, PULL_IMAGES, REACHABLE_API_SERVER, REPLACE_AUTHORITIES, running_job
+from sealcluster.rules.names import ETCD_RESTORE, REACHABLE_API_SERVER, REPLACE_AUTHORITIES, awaits_images, running_job
 from sealcluster.rules.network.node_addresses import at_rest, cannot_stay
 from sealcluster.rules.removal.host_removal import ETCD_JOB, ETCD_JOBS, out_of_reach, request_to_remove
 from sealcluster.rules.requests import REFUSE, reason_for_final_refusal, refuse, remedy_after_refusal, requested
@@ -244,9 +244,7 @@ def _reason_not_to_begin(view: ClusterView, request: str) -> Wait | None:
 
 def _images_are_being_pulled(view: ClusterView) -> bool:
     """Return whether the spec's cluster images are not there yet, and nothing is known to prevent their pull."""
-    if view.images or not view.spec.images or any(problem.cluster for problem in view.problems):
-        return False
-    return not any(failure.problem.phase == PULL_IMAGES for failure in view.failures.values())
+    return awaits_images(view) and not any(problem.cluster for problem in view.problems)
 
 
 def _action(

@@ -8,6 +8,7 @@ import hashlib
 from sealcluster.core.host_view import HostView
 from sealcluster.core.journal_steps import JOIN_JOB, RESET_JOB, kind_of_step
 from sealcluster.core.ops import File
+from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Kind, Wait, WaitCause
 
 PULL_IMAGES = "pull-images"
@@ -79,6 +80,16 @@ def never_ended(host: HostView, step: str) -> bool:
     """Return True if the latest job of this step has started and has no result: it still runs, or a power cut has stopped it."""
     entry = host.last_run(step)
     return entry is not None and entry.state == "started"
+
+
+def has_failed_pull(view: ClusterView) -> bool:
+    """Return True if a cluster image cannot be had."""
+    return any(failure.problem.phase == PULL_IMAGES for failure in view.failures.values())
+
+
+def awaits_images(view: ClusterView) -> bool:
+    """Return True while the spec's cluster images are not there yet, and no pull has failed."""
+    return bool(view.spec.images) and not view.images and not has_failed_pull(view)
 
 
 def digest_of(file: File) -> str:

@@ -25,6 +25,7 @@ from sealcluster.engine.observer import Observer
 from sealcluster.engine.records.take_over import without_superseded_work
 from sealcluster.rules import waits
 from sealcluster.rules.hosts import missing_data
+from sealcluster.rules.names import has_failed_pull
 from sealcluster.rules.records import generations, running_spec
 from sealcluster.rules.records.unrecorded_cluster import hold_for_unrecorded_cluster, newly_claimed_hosts, with_claims_seen
 from sealcluster.rules.rollout import running_repairs
@@ -145,7 +146,7 @@ class RecordsGuard:
         if state.ran.in_force:
             only_housekeeping = all(action.housekeeping for action in work)
             if only_housekeeping and running_spec.can_leave_running_spec(view) and not running_repairs.is_repair_unfinished(view):
-                if running_repairs.lacks_running_images(view):
+                if has_failed_pull(view):
                     self._next_repair = view.monotonic + BETWEEN_FUTILE_REPAIRS
                 return await self._update(not_in_force)
         elif state.ran.spec and running_spec.caught_up(view) and not running_repairs.network_keeps_running_spec(view):

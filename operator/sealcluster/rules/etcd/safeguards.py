@@ -26,7 +26,7 @@ from sealcluster.rules.etcd.snapshots import (
     spared_until,
 )
 from sealcluster.rules.hosts.ownership import ours
-from sealcluster.rules.names import SAFEGUARDS_JOB
+from sealcluster.rules.names import SAFEGUARDS_JOB, awaits_images
 from sealcluster.rules.records.generations import keys_digest
 
 REMOVAL = Job(SAFEGUARDS_JOB, digest("no safeguards"), SetSafeguards(), timeout=60)
@@ -54,8 +54,8 @@ def due_safeguards(view: ClusterView) -> list[HostView]:
     and none that would delete the last backup from before a step back.
     """
     is_calm = all(action.housekeeping for action in view.running.values()) and not is_before_first_snapshot(view)
-    awaits_images = bool(view.spec.images) and not view.images and not view.failures  # they tell whether an update is unfinished
-    if view.inside or (view.by_operator and is_calm and not awaits_images):
+    knows_updates = not awaits_images(view)  # only the images tell whether one is unfinished
+    if view.inside or (view.by_operator and is_calm and knows_updates):
         return hosts_needing_safeguards(view)
     with_timer = (*view.joined_control_plane, *(view.hosts[name] for name in holders(view)))
     is_urgent = any(_has_harmful_timer(view, host) for host in with_timer)

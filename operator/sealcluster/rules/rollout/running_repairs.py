@@ -7,7 +7,7 @@ from sealcluster.core.journal_steps import UNDO_JOIN_JOB
 from sealcluster.core.observed_cluster import is_add_on
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.add_ons.network_updates import is_network_update, needs_repair
-from sealcluster.rules.names import PULL_IMAGES
+from sealcluster.rules.names import has_failed_pull
 from sealcluster.rules.rollout.approval import awaited_by_network, is_put_off, missing_approval
 
 
@@ -35,14 +35,9 @@ def _was_corrected_for_snapshot(view: ClusterView) -> bool:
 
 def is_repair_unfinished(view: ClusterView) -> bool:
     """Return True while such a repair is still to come, in a view with the running spec in force."""
-    if lacks_running_images(view):
+    if has_failed_pull(view):
         return False
     return not view.images or _has_returning_worker(view) or any(needs_repair(view, image) for image in view.applications)
-
-
-def lacks_running_images(view: ClusterView) -> bool:
-    """Return True if an image cannot be had, in a view with the running spec in force."""
-    return any(failure.problem.phase == PULL_IMAGES for failure in view.failures.values())
 
 
 def _has_returning_worker(view: ClusterView) -> bool:

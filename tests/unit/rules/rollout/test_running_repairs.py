@@ -45,6 +45,8 @@ RETRIED = {"retried_at": NOW, "network": NetworkVerdict(built_in=True, lacks_obj
         "the control plane is rebuilt": ([REBUILD], True),
         "the update needs no approval": ([REBUILD, AUTOMATIC], False),
         "the snapshot is of another version": ([REBUILD, ran(version="v1.33.1")], False),
+        "an edit has brought the snapshot's version": ([REBUILD, ran(images={KUBERNETES.name: ImageRecord("kubernetes:v1.36.1")})], False),
+        "the image of Kubernetes is the same": ([REBUILD, ran(images={KUBERNETES.name: ImageRecord(KUBERNETES.ref)})], True),
         "no update waits": ([REBUILD, ran({})], False),
         "the images are unknown, and so is their approval": ([REBUILD, NO_IMAGES], False),
     },
