@@ -23,6 +23,7 @@ from sealcluster.cli.session import desired_of, observe_once
 from sealcluster.cli.state.records import Records
 from sealcluster.core.host_view import HostView
 from sealcluster.core.hosts.inspection import HostInspection
+from sealcluster.core.objects import written_by
 from sealcluster.core.paths import OPERATOR_NAMESPACE
 from sealcluster.core.ports import Management
 from sealcluster.core.state import StateRecord
@@ -67,7 +68,8 @@ async def from_operator(records: Management, namespace: str, body: Mapping[str, 
     cluster = with_generation(before, request.cluster.model_copy(update={"metadata": metadata, "spec": with_subnets(spec, made)}))
     is_own = namespace == OPERATOR_NAMESPACE and operator_entry(spec) is not None
     manager = ManagedBy.OWN_OPERATOR if is_own else ManagedBy.OUTSIDE_OPERATOR
-    return Subject(cluster, ReadOnlyManagement(records, request.referenced), settings_for(None, request.registries), manager)
+    tool = written_by(body) if body else ""
+    return Subject(cluster, ReadOnlyManagement(records, request.referenced), settings_for(None, request.registries), manager, tool)
 
 
 def observe(context: Context, request: Request, *, images: bool = True, backups: bool = False, previews: bool = False) -> Report:
@@ -79,7 +81,8 @@ def observe(context: Context, request: Request, *, images: bool = True, backups:
 
 async def observe_subject(context: Context, subject: Subject, *, images: bool, backups: bool = False, previews: bool = False) -> Report:
     """Observes every host of the subject once."""
-    hosts, desired = len(subject.cluster.spec.hosts), replace(desired_of(subject.cluster), managed_by=subject.manager)
+    hosts = len(subject.cluster.spec.hosts)
+    desired = replace(desired_of(subject.cluster), managed_by=subject.manager, written_by=subject.written_by)
     with context.spinner(f"checking {hosts} host{'s' if hosts != 1 else ''}{' and the cluster images' if images else ''}"):
         async with context.environment.connect(context.common.root, subject.settings) as connections:
             return await observe_once(desired, connections.ports(subject.records), images=images, backups=backups, previews=previews)

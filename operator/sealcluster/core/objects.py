@@ -135,6 +135,11 @@ def tracking_tool(found: Object) -> str:
     return next((tool for mark, tool in _TRACKING_MARKS.items() if mark in marks), "")
 
 
+def written_by(found: Object) -> str:
+    """Return the tool that writes the object from a file, and would undo an edit of what that file sets; empty if none is known."""
+    return tracking_tool(found) or ("Helm" if annotation(found, "meta.helm.sh/release-name") else "")
+
+
 def reason_not_ready(workload: Object, absent_nodes: int = 0) -> str:
     """Return why a workload is not ready, as a predicate; empty if it is.
 

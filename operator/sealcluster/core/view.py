@@ -23,6 +23,8 @@ class ClusterView(ObservedCluster):
 
     rootfs_digest: Callable[[ClusterView, HostView], str] = field(default=_unknown, repr=False)
     """See `Updates.rootfs_digest`."""
+    written_by: str = ""
+    """The tool that writes an operator's SealCluster from a file, such as Flux; empty if none is known. Only remedies depend on it."""
 
     @cached_property
     def updates(self) -> Updates:

@@ -289,6 +289,7 @@ class Knowledge:
             image_use=self.image_use,
             annotations=dict(self.in_force.annotations),
             managed_by=self.in_force.managed_by,
+            written_by=self.in_force.written_by,
             labels=dict(self.in_force.labels),
             mask=self.mask,
         )

@@ -28,6 +28,8 @@ class Desired:
     refused: Problem | None = None
     """Why the desired spec was refused. `spec` is then an earlier one, which stays in force."""
     managed_by: ManagedBy = ManagedBy.OUTSIDE_OPERATOR
+    written_by: str = ""
+    """See `ClusterView.written_by`."""
     removal_approval: RemovalApproval = RemovalApproval.NEVER
     """The operator's own policy, which no spec can loosen."""
     removal: RemovalStatus | None = None

@@ -96,6 +96,9 @@ def removal_commands(view: ClusterView, host: str, lost: str) -> str:
         file = f"{view.name}.yaml"
         edit = f"sealcluster status {view.name} -o yaml > {file}, delete {host} in that file"
         return f"{edit}, then sealcluster apply -f {file} --acknowledge-lost {lost}"
+    if view.written_by:
+        edit = f"delete {host} in Git or wherever {view.written_by} reads the spec"
+        return f"{edit}, and run before or after that: {loss_command(view, lost)}"
     index = next(index for index, listed in enumerate(view.spec.hosts) if listed.name == host)
     path = f"/spec/hosts/{index}"
     patch = f'[{{"op":"test","path":"{path}/name","value":"{host}"}},{{"op":"remove","path":"{path}"}}]'

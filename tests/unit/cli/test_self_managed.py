@@ -86,6 +86,37 @@ def test_run_hands_over_and_later_commands_speak_to_the_operator(lone):
     assert lone.body["metadata"]["generation"] == generation
 
 
+def test_a_spec_from_git_is_changed_only_in_its_file(lone):
+    cli = lone.cli
+    lone.patch({"metadata": {"labels": {"kustomize.toolkit.fluxcd.io/name": "clusters"}}})
+    succeeds(cli.run("--self-managed"))
+    spec = lone.body["spec"]
+    for done in (
+        cli("run", "--nodes", "10.0.0.12"),
+        cli("edit", "--yes", env={"EDITOR": "sed -i 's/deletionPolicy: .*/deletionPolicy: Reset/'"}),
+    ):
+        assert (done.code, "Flux writes this SealCluster" in done.err, lone.body["spec"]) == (2, True, spec), done.err
+
+    document = yaml.safe_load(cli("gen", "--self-managed").out)
+    assert "paused" not in document["spec"], "in Git, it would end every pause"
+    document["spec"]["hosts"][0]["labels"] = {"rack": "1"}
+    succeeds(cli("apply", "-f", "-", stdin=yaml.safe_dump(document)))
+    cli("edit", "--yes", env={"EDITOR": "sed -i -e '/^  paused:/d' -e 's/^spec:/spec:\\n  paused: true/'"})
+    assert lone.body["spec"]["paused"] is True
+
+
+def test_the_remedy_for_a_dead_host_of_a_spec_from_git_is_a_commit(three):
+    three.patch(
+        {"metadata": {"annotations": {"argocd.argoproj.io/tracking-id": "own:sealcluster.io/SealCluster:sealcluster-system/default"}}}
+    )
+    three.environment.power_off(three.machines["c"])
+    three.pass_time(60)
+    three.patch([WORKER | {"value": WORKER["value"] | {"roles": ["control-plane"]}}])
+    three.wait(lambda: "lost for good" in json.dumps(three.body["status"]), 300)
+    for said in (json.dumps(three.body["status"]), " ".join(three.cli("status").out.split())):
+        assert ("in Git or wherever Argo CD reads" in said, "kubectl patch" in said) == (True, False), said
+
+
 def test_an_object_without_networks_keeps_those_of_the_cluster_also_when_that_is_taken_back(own):
     cli = own.cli
     succeeds(cli.run("--self-managed", "--pod-subnet", "100.64.0.0/10"))

@@ -307,6 +307,12 @@ def test_a_self_managed_cluster_is_made_and_upgraded_with_sources_that_have_only
 
 @pytest.mark.parametrize("managed", ["outside"], indirect=True)
 def test_a_cluster_from_git_is_changed_only_in_its_file(managed):
+    objects = managed.environment.kube.store.objects
+    (key,) = (key for key, found in objects.items() if found["kind"] == "SealCluster")
+    objects[key]["metadata"]["managedFields"] = [{"manager": "argocd-controller"}]  # Argo CD 2 leaves no other mark of its own
+    done = managed("upgrade --to v1.35 --yes")
+    assert (done.code, "Argo CD writes this SealCluster" in done.err) == (2, True)
+    del objects[key]["metadata"]["managedFields"]
     managed.patch({"metadata": {"labels": {"kustomize.toolkit.fluxcd.io/name": "clusters"}}})
     done = managed("upgrade --to v1.35 --yes")
     assert (done.code, "Flux writes this SealCluster" in done.err) == (2, True)

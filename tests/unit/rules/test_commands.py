@@ -65,3 +65,8 @@ def test_the_loss_of_a_host(manager, alone, with_restore, with_removal):
     assert loss_command(view, "w1=id") == alone
     assert restore_command(view, "m1/7", "w1=id") == with_restore
     assert removal_commands(view, "w1", "w1=id") == with_removal
+
+
+def test_a_host_leaves_a_spec_from_git_by_a_commit():
+    expected = f"delete w1 in Git or wherever Flux reads the spec, and run before or after that: {LOSS}"
+    assert removal_commands(view_of({"written_by": "Flux"}), "w1", "w1=id") == expected

@@ -29,4 +29,6 @@ def gen(options: ClusterOptions, registries: RegistryOptions, output: OutputOpti
     refuse_wrong_types(context, cluster)
     if problems := list(version_errors(cluster.spec, only=options.images or ())):  # an existing cluster may keep what it has
         raise InvalidSealCluster(problems)
+    if not cluster.spec.paused:  # from Git, `paused: false` would end every pause
+        document["spec"].pop("paused", None)
     emit(document, Format.YAML if output.format is Format.TEXT else output.format)

@@ -9,7 +9,7 @@ from typing import Annotated, Any
 
 import typer
 
-from sealcluster.api import SealCluster, SealClusterSpec, SealClusterStatus
+from sealcluster.api import SealClusterSpec, SealClusterStatus
 from sealcluster.api.conditions import Reason
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit, show
@@ -235,7 +235,7 @@ class _Upgrade:
         changes = {} if choice.unfinished else releases.edits(cluster.spec, choice.items, choice.source)
         request = replace(self.request, cluster=releases.edited(cluster, changes))
         if changes:
-            _refuse_file_owner(cluster)
+            self.manager.require_own_spec("upgrading", "run the same command with -f FILE")
         self.manager.require_changeable("upgrading")
         plan = self.manager.plan(request, request.login, request.registries)
         self.report(choice, plan=plan.document)
@@ -264,9 +264,3 @@ def _tell_way_back(spec: SealClusterSpec, choice: Choice) -> None:
     if root is not None and item.changes:
         recipe = f" and recipe: {item.recipe}" if item.recipe not in (0, item.next_recipe) else ""
         print_message(f"note: to roll back, set ref: {item.ref}{recipe} for {item.name} in spec.images")
-
-
-def _refuse_file_owner(cluster: SealCluster) -> None:
-    if tool := releases.written_by(cluster):
-        remedy = "change its source instead; for a manifest, run the same command with -f FILE"
-        raise invalid_spec(f"upgrading {cluster.name}: {tool} writes this SealCluster, and would undo the change", remedy)

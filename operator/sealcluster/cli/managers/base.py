@@ -14,7 +14,9 @@ from sealcluster.cli.input.request import Request
 from sealcluster.cli.options import Format, LoginOptions, RegistryOptions, WaitOptions
 from sealcluster.cli.output.status_tree import StatusView
 from sealcluster.cli.state.settings import Settings
+from sealcluster.core.errors import invalid_spec
 from sealcluster.core.evidence import Evidence
+from sealcluster.core.objects import written_by
 from sealcluster.core.ports import Management
 from sealcluster.engine import Report
 from sealcluster.read_only import ReadOnlyManagement
@@ -34,6 +36,7 @@ class Subject:
     records: ReadOnlyManagement
     settings: Settings
     manager: ManagedBy = ManagedBy.COMMAND_LINE
+    written_by: str = ""
 
 
 @dataclass(frozen=True)
@@ -133,6 +136,16 @@ class Manager(ABC):
 
     def require_changeable(self, doing: str) -> None:  # noqa: B027 - only a cluster that was handed away is not
         """Raises TerminalError if no command can change the cluster this way."""
+
+    def written_by(self) -> str:
+        """Returns the tool that writes the SealCluster from a file, such as Flux; empty if none is known."""
+        return written_by(self.cluster().dump())
+
+    def require_own_spec(self, doing: str, with_manifest: str) -> None:
+        """Raises TerminalError if a tool would undo an edit of the spec. `with_manifest` says how the command works with a file."""
+        if tool := self.written_by():
+            remedy = f"change its source instead, as in Git; for a manifest, {with_manifest}"
+            raise invalid_spec(f"{doing} {self.name}: {tool} writes this SealCluster, and would undo the change", remedy)
 
     def require_control(self, doing: str, command: str) -> None:  # noqa: B027 - an outside operator always can
         """Raises TerminalError if this manager cannot do what stops the cluster's API. `command` does it after a take-back."""

@@ -35,6 +35,7 @@ from sealcluster.cli.session import refuse_ineffective
 from sealcluster.cli.state.settings import Settings
 from sealcluster.core.errors import TerminalError, TransientError, invalid_spec
 from sealcluster.core.evidence import Evidence
+from sealcluster.core.objects import written_by
 from sealcluster.core.records.presence import Presence, unknown
 from sealcluster.kube.client import KubeClient
 from sealcluster.kube.dropped_fields import refuse_dropped_fields
@@ -116,6 +117,10 @@ class OutsideOperator(Manager):
 
     def cluster(self) -> SealCluster:
         return self._cluster
+
+    def written_by(self) -> str:
+        """Also reads the field managers, which the parsed SealCluster lacks."""
+        return written_by(self.body)
 
     @cached_property
     def _cluster(self) -> SealCluster:

@@ -78,6 +78,8 @@ class OwnOperator(LocalManager):
         data: Sequence[str] = (),
     ) -> None:
         # A request that is refused must leave the cluster with its operator.
+        if request.based_on is not None and self._changes_more_than_pause(request.cluster.spec):
+            self.require_own_spec("changing", "edit the file, which `sealcluster apply -f FILE` also takes")
         request = check_request(self.context, self.records, self.cluster(), request, wait)
         if command in ("run", "upgrade"):  # these change the present SealCluster, and ask about no host
             refuse_unasked_removal(self.name, self._in_force(), request.cluster.spec)
@@ -89,6 +91,11 @@ class OwnOperator(LocalManager):
         request = request_for_operator(self.context, self.records, request, data)
         asked = changes.change(self.context, self.records, request, wait, stored)
         raise typer.Exit(self._operator.follow(asked, wait.timeout_seconds, output))
+
+    def _changes_more_than_pause(self, spec: SealClusterSpec) -> bool:
+        """Returns True if this spec differs from the present one in a field that belongs into a file. A pause does not."""
+        present = self.cluster().spec
+        return spec.model_copy(update={"paused": present.paused}) != present
 
     def retry(self, login: LoginOptions, registries: RegistryOptions, wait: WaitOptions, output: Format, data: Sequence[str]) -> None:
         """Takes the cluster back for the confirmation of a rebuild, because its operator was lost with the control plane."""

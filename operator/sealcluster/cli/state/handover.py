@@ -113,7 +113,7 @@ def refuse(directory: Path, doing: str, command: str = "the same command") -> No
     if destination.complete:
         raise invalid_spec(
             f"{doing} {destination.name}: it was handed over to {destination}",
-            f"change it there: kubectl -n {destination.namespace} edit sealcluster {destination.name}",
+            f"change it in Git if it is applied from there, or else: kubectl -n {destination.namespace} edit sealcluster {destination.name}",
         )
     raise invalid_spec(
         f"{doing} {destination.name}: its handover to {destination} is not finished",

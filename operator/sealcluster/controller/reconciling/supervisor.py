@@ -20,6 +20,7 @@ from sealcluster.api.conditions import Reason
 from sealcluster.api.remedies import ManagedBy
 from sealcluster.controller.preflight_log import PreflightLog
 from sealcluster.controller.reconciling.resource import Resource
+from sealcluster.core.objects import written_by
 from sealcluster.core.plan import Problem
 from sealcluster.core.ports import BackupFolder, Clock, Management
 from sealcluster.engine import Desired, Engine, Ports, Report
@@ -93,6 +94,7 @@ class Supervisor:
             retry=annotations.get(RETRY_ANNOTATION, ""),
             refused=refused,
             managed_by=ManagedBy.OWN_OPERATOR if self._resource.inside else ManagedBy.OUTSIDE_OPERATOR,
+            written_by=written_by(self._resource.body),
             removal_approval=self._removal_approval,
         )
 

@@ -19,14 +19,6 @@ from sealcluster.rules.self_managed.self_management import operator_entry
 _OLDEST_BUILT_IN = 23
 _NUMBER = r"(?:0|[1-9][0-9]{0,3})"
 _TYPED = re.compile(rf"v?(1\.{_NUMBER})(\.{_NUMBER})?")
-_OWNERS = {
-    "argocd.argoproj.io/tracking-id": "Argo CD",
-    "argocd.argoproj.io/instance": "Argo CD",
-    "kustomize.toolkit.fluxcd.io/name": "Flux",
-    "helm.toolkit.fluxcd.io/name": "Flux",
-    "meta.helm.sh/release-name": "Helm",
-}
-"""Labels and annotations of the tools that write a SealCluster from a file."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -210,12 +202,6 @@ def edited(cluster: SealCluster, changes: Mapping[int, Mapping[str, str | int]])
     """Return the SealCluster with the result of `edits`."""
     images = tuple(entry.model_copy(update=changes.get(place, {})) for place, entry in enumerate(cluster.spec.images))
     return cluster.model_copy(update={"spec": cluster.spec.model_copy(update={"images": images})})
-
-
-def written_by(cluster: SealCluster) -> str:
-    """Return the tool that writes this SealCluster from a file, and would undo an edit; empty if none is known."""
-    marks = {*cluster.metadata.labels, *cluster.metadata.annotations}
-    return next((tool for mark, tool in _OWNERS.items() if mark in marks), "")
 
 
 def listed(spec: SealClusterSpec) -> list[ClusterImage]:
