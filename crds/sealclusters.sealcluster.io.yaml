@@ -1131,11 +1131,22 @@ spec:
               endpoint:
                 description: Address of the control plane inside the cluster.
                 properties:
+                  host:
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                    x-kubernetes-validations:
+                    - message: must be a DNS name in lower case or an IPv4 address, such as api.example.com, without https://
+                        and without a port
+                      rule: 'isIP(self) ? ip(self).family() == 4 : self.matches(''^([a-z0-9]([-a-z0-9]*[a-z0-9])?[.])*[a-z]([-a-z0-9]*[a-z0-9])?$'')'
+                    description: Your own DNS name or IPv4 address for the API, such as that of a load balancer. It joins
+                      the certificates without a restart. Once it answers at `port` with the cluster's CA, the kubeconfig,
+                      the status and Argo CD use it, also while it is down.
                   domain:
                     default: apiserver.cluster.local
-                    description: 'DNS name of the control plane. Every host resolves it through /etc/hosts. Cannot be changed
-                      once the first host is being set up: certificates and kubeconfig files of the cluster contain it. Default:
-                      apiserver.cluster.local.'
+                    description: 'DNS name of the control plane inside the cluster. Every host resolves it through /etc/hosts,
+                      so it must not be a host''s name. Cannot be changed once the first host is being set up: certificates
+                      and kubeconfig files of the cluster contain it. Default: apiserver.cluster.local.'
                     maxLength: 253
                     type: string
                     x-kubernetes-validations:

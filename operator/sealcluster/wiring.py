@@ -55,7 +55,7 @@ class Adapters:
     """Adapters shared by all clusters of one process."""
 
     settings: ImageSettings
-    """Its proxy, its hosts with plain HTTP and its rule for local addresses also apply to backups, and that rule to BMCs."""
+    """Its proxy, its hosts with plain HTTP and its rule for local addresses also apply to backups, and that rule to BMCs and APIs."""
     ssh_config: Path | None = None
     """The user's OpenSSH configuration (CLI)."""
     ssh_attempts: Path | None = None
@@ -66,7 +66,7 @@ class Adapters:
         settings, trusted = self.settings, self.settings.allow_local_addresses
         self.hosts = SshHosts(SshSettings(user_config=self.ssh_config, attempts_folder=self.ssh_attempts))
         self.certs = Certificates(self.clock.now, admin_kubeconfig)
-        self.workloads = KubeWorkloads(self._kubeconfig, self.clock, open_tunnel=self.hosts.tunnel)
+        self.workloads = KubeWorkloads(self._kubeconfig, self.clock, open_tunnel=self.hosts.tunnel, trusted=trusted)
         self.bmcs = RedfishBmcs(self.hosts.tunnel, trusted=trusted)
         self.backups = AllBackups(trusted=trusted, plain_http=settings.plain_http, proxy=settings.proxy, no_proxy=sorted(settings.no_proxy))
         self.images = ImageService(settings)

@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -11,13 +12,15 @@ from sealab.gobuild import binary
 class Cluster:
     """A running cluster, accessed with its kubeconfig."""
 
-    def __init__(self, kubeconfig: Path) -> None:
+    def __init__(self, kubeconfig: Path, launcher: Sequence[str] = ()) -> None:
         self.kubeconfig = kubeconfig
+        self.launcher = launcher
+        """A command that runs kubectl in its own place."""
 
     def kubectl(self, *words: str, stdin: str | None = None, check: bool = True, timeout: float = 60) -> str:
         """Runs kubectl and returns its stdout."""
         done = subprocess.run(
-            [binary("kubectl"), "--kubeconfig", str(self.kubeconfig), *words],
+            [*self.launcher, binary("kubectl"), "--kubeconfig", str(self.kubeconfig), *words],
             input=stdin,
             capture_output=True,
             text=True,

@@ -20,6 +20,7 @@ VALUES = {
     ".network.serviceSubnet": "10.96.0.0/16",
     ".network.podSubnetIPv6": "fd00:1::/56",
     ".network.serviceSubnetIPv6": "fd00:2::/112",
+    ".endpoint.host": "api.example",
     ".endpoint.address": "192.0.2.10",
 }
 """The values of fields whose rules are more than a pattern."""

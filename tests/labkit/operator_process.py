@@ -34,6 +34,8 @@ class Operator:
         }
         self.process: subprocess.Popen[bytes] | None = None
         self.starts = 0
+        self.launcher: list[str] = []
+        """A command that runs the operator in its own place."""
 
     def start(self) -> None:
         """Starts a new process, which appends to the log."""
@@ -42,7 +44,7 @@ class Operator:
             log.write(f"--- start {self.starts}\n".encode())
             log.flush()
             self.process = subprocess.Popen(
-                [sys.executable, "-m", "sealcluster.controller"],
+                [*self.launcher, sys.executable, "-m", "sealcluster.controller"],
                 stdout=log,
                 stderr=log,
                 stdin=subprocess.DEVNULL,

@@ -16,6 +16,8 @@ from typing import Any
 
 import yaml
 
+from labkit.product import wait_for
+
 # The counter has eight digits, so it is also valid base64, as a Secret needs it.
 PAUSE = 0.4
 """Seconds between two writes."""
@@ -116,6 +118,39 @@ class ApiClient:
             return json.loads(content)
         finally:
             connection.close()
+
+
+class SteadyClient(ApiClient):
+    """Writes and reads through one address, without a pause after a failure. The server's certificate must name the address."""
+
+    silence = 0.0
+    """Longest time without an answer, in seconds."""
+
+    def _run(self) -> None:
+        self._context.check_hostname = True
+        answered = time.monotonic()
+        while not self._stop.wait(0.1):
+            self._count += 1
+            address = self.addresses()[0]
+            try:
+                self._ask(address, "PATCH", "/traffic", {"data": {"count": str(self._count)}})
+                seen = self._ask(address, "GET", "/traffic")
+            except (OSError, http.client.HTTPException, AssertionError):
+                continue
+            finally:
+                self.silence = max(self.silence, time.monotonic() - answered)
+            answered = time.monotonic()
+            self.writes += 1
+            if int(seen["data"]["count"]) != self._count:
+                self.failures.append(f"wrote {self._count}, read {seen['data']['count']}")
+
+    def goes_on(self, what: str, writes: int = 20) -> float:
+        """Waits for more answers, and returns and resets the longest silence."""
+        until = self.writes + writes
+        wait_for(f"answers after {what}", lambda: self.writes > until, 60)
+        silence, self.silence = self.silence, 0.0
+        print(f"{what}: {silence:.1f} s without an answer")  # noqa: T201 - pytest shows it with -s, and when a test fails
+        return silence
 
 
 class ServiceClient:

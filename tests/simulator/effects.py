@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, TypeVar
 
-from sealcluster.core.cluster_facts import ClusterFacts, CrowdedDns, DeprecatedApi, LeaderLease, ServingRequest
+from sealcluster.core.cluster_facts import ClusterFacts, CrowdedDns, DeprecatedApi, HostAnswer, LeaderLease, ServingRequest
 from sealcluster.core.evidence import Evidence
 from sealcluster.core.facts import Backup, HostFacts, Snapshot
 from sealcluster.core.hosts.inspection import HostInspection
@@ -425,6 +425,9 @@ class _CountedWorkload:
 
     async def lease_refusal(self, name: str) -> str:
         return await self._effects.read(lambda: self._inner.lease_refusal(name))
+
+    async def answer_at(self, host: str, port: int) -> HostAnswer:
+        return await self._effects.read(lambda: self._inner.answer_at(host, port))
 
     async def pod_refusal(self, namespace: str) -> str:
         return await self._effects.read(lambda: self._inner.pod_refusal(namespace))

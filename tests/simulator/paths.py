@@ -47,7 +47,7 @@ class Allowed(NamedTuple):
     reason: str
 
 
-_NAMES = ("certificates.extraSANs", "endpoint.address", "kubeadm.cluster")
+_NAMES = ("certificates.extraSANs", "endpoint.address", "endpoint.host", "kubeadm.cluster")
 _STORED = "api/kubeadm/ClusterConfiguration"
 
 EXCEPTIONS = (
@@ -64,7 +64,7 @@ EXCEPTIONS = (
     Allowed(r"\w+/file/.*/pki/(apiserver|etcd/server)\.crt", _NAMES, "removed names stay until the next renewal"),
     Allowed(
         rf"{_STORED}/(apiServer/certSANs|certificateValidityPeriod|controllerManager/extraArgs/cluster-signing-duration/value)",
-        ("certificates.validity", *_NAMES[:2]),
+        ("certificates.validity", *_NAMES[:3]),
         "SealCluster issues these certificates without a rollout, so kubeadm's configuration follows with the next one",
     ),
     Allowed(r"api/application/hello|\w+/\w+/.*/(applications|repositories)/hello/.*", ("images[]",), "deleting an entry removes nothing"),

@@ -94,10 +94,11 @@ VALUES: Mapping[str, Sequence[Any]] = {
     "network.podSubnet": ["100.64.0.0/12"],
     "network.serviceSubnet": ["10.97.0.0/22"],
     "network.dnsDomain": ["other.local"],
+    "endpoint.host": ["k8s.example", "10.0.0.11"],  # the first does not resolve
     "endpoint.domain": ["api.example"],
     "endpoint.vip": ["10.103.97.3"],
     "endpoint.address": ["10.0.0.200", "10.0.0.201"],
-    "endpoint.loadBalancer": ["lvscare", "haproxy"],  # the model has no external one
+    "endpoint.loadBalancer": ["lvscare", "haproxy"],  # External needs a load balancer, as in tests/sim/network/test_endpoint_host.py
     "endpoint.loadBalancerImage": ["sealos.hub:5000/labring/lvscare:v4.3.7"],
     "registry.pullPort": [5443],
     "registries[].name": ["quay.io"],

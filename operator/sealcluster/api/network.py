@@ -7,7 +7,7 @@ from typing import Annotated, Any
 from pydantic import StringConstraints
 
 from sealcluster.api.base import ApiModel, Immutable
-from sealcluster.api.scalars import DnsName, IPv4, IPv4Subnet, IPv6Subnet, Port
+from sealcluster.api.scalars import ApiHost, DnsName, IPv4, IPv4Subnet, IPv6Subnet, Port
 
 _ENDPOINT = "certificates and kubeconfig files of the cluster contain it"
 _REGISTRY = "container runtimes and image references of the cluster contain it"
@@ -118,10 +118,14 @@ class Network(ApiModel):
 
 
 class Endpoint(ApiModel):
-    """Address of the control plane inside the cluster."""
+    """Addresses of the control plane, for clients and inside the cluster."""
+
+    host: ApiHost | None = None
+    """Your own DNS name or IPv4 address for the API, such as that of a load balancer. It joins the certificates without a restart. Once it
+    answers at `port` with the cluster's CA, the kubeconfig, the status and Argo CD use it, also while it is down."""
 
     domain: Annotated[DnsName, Immutable(_ENDPOINT)] = "apiserver.cluster.local"
-    """DNS name of the control plane. Every host resolves it through /etc/hosts."""
+    """DNS name of the control plane inside the cluster. Every host resolves it through /etc/hosts, so it must not be a host's name."""
 
     port: Annotated[Port, Immutable(_ENDPOINT)] = 6443
     """Port of the API servers and of the load balancer in front of them. An external load balancer must listen on it too."""

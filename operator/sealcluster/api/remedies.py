@@ -108,6 +108,7 @@ TO_EXTRA_AUTHORITIES = Remedy("to the operator's extra CA certificates", "with -
 IMAGES = with_flag("spec.images", "IMAGE of run")
 POD_SUBNET = with_flag("spec.network.podSubnet", "run --pod-subnet")
 SERVICE_SUBNET = with_flag("spec.network.serviceSubnet", "run --service-subnet")
+ENDPOINT_DOMAIN = with_flag("spec.endpoint.domain", "controlPlaneEndpoint in run --config-file")
 KUBEADM_CLUSTER = with_flag("spec.kubeadm.cluster", "run --config-file")
 KUBEADM_KUBE_PROXY = with_flag("spec.kubeadm.kubeProxy", "run --config-file")
 KUBEADM_KUBELET = with_flag("spec.kubeadm.kubelet", "run --config-file")

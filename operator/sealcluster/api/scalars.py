@@ -79,6 +79,13 @@ def is_ssh_address(text: str) -> bool:
     return is_ipv4(text) or re.fullmatch(_SSH_NAME_PATTERN, text) is not None
 
 
+def is_same_host(one: str, other: str) -> bool:
+    """Returns True if two addresses or DNS names are equal, or one name is the other with a domain."""
+    if is_ipv4(one) or is_ipv4(other):
+        return one == other
+    return f"{one}.".startswith(f"{other}.") or other.startswith(f"{one}.")
+
+
 def is_certificate_name(text: str) -> bool:
     """Returns True for an IP address, and for a DNS name in lower case, which may begin with ``*.``."""
     return is_ip(text) or (len(text) <= 253 and _CERTIFICATE_DNS_NAME.fullmatch(text) is not None)
@@ -97,6 +104,7 @@ def _checked(is_valid: Callable[[str], bool], cel: str, message: str, max_length
 
 _ADDRESS_MESSAGE = "must be an IPv4 address, such as 10.0.0.11"
 _SSH_ADDRESS_MESSAGE = "must be an IPv4 address or a DNS name in lower case; for dual stack, a host also has the field nodeIPv6"
+_API_HOST_MESSAGE = "must be a DNS name in lower case or an IPv4 address, such as api.example.com, without https:// and without a port"
 _SUBNET_MESSAGE = (
     "must be one IPv4 network without host bits, such as 10.96.0.0/16: IPv6 alone is not supported, "
     "and dual stack has the fields podSubnetIPv6 and serviceSubnetIPv6"
@@ -112,10 +120,13 @@ IPv4Subnet = Annotated[
 ]
 """IPv4 network in CIDR notation."""
 
-SSHAddress = Annotated[
-    str, *_checked(is_ssh_address, f"isIP(self) ? ip(self).family() == 4 : self.matches('{_SSH_NAME_PATTERN}')", _SSH_ADDRESS_MESSAGE, 253)
-]
+_ADDRESS_OR_NAME = f"isIP(self) ? ip(self).family() == 4 : self.matches('{_SSH_NAME_PATTERN}')"
+
+SSHAddress = Annotated[str, *_checked(is_ssh_address, _ADDRESS_OR_NAME, _SSH_ADDRESS_MESSAGE, 253)]
 """Dotted IPv4 address, or DNS name."""
+
+ApiHost = Annotated[str, *_checked(is_ssh_address, _ADDRESS_OR_NAME, _API_HOST_MESSAGE, 253)]
+"""The same for the API."""
 
 IPv6 = Annotated[
     str, *_checked(is_ipv6, "isIP(self) && ip(self).family() == 6 && ip.isCanonical(self) && ip(self).isGlobalUnicast()", _IPV6_MESSAGE)

@@ -172,6 +172,11 @@ class SealClusterSpec(ApiModel):
         unused = (port for port in (5003, 5004, 5005) if port not in (self.registry.port, self.endpoint.port))
         return self.registry.pull_port or next(unused)
 
+    @property
+    def own_api_names(self) -> tuple[str, ...]:
+        """The user's own names and addresses that the certificates of the API servers must have."""
+        return (*self.certificates.extra_sans, *filter(None, [self.endpoint.host]))
+
     def control_plane(self) -> tuple[Host, ...]:
         """Returns the control-plane hosts, in the order of spec.hosts."""
         return tuple(host for host in self.hosts if host.is_control_plane)

@@ -59,7 +59,8 @@ def _in_flags(spec: SealClusterSpec) -> dict[str, str]:
 
 def _networks_in_use(spec: SealClusterSpec) -> Iterator[IPv4Network]:
     """Yields the IPv4 networks and addresses that the spec names."""
-    addresses = [spec.endpoint.vip, spec.endpoint.address, *(text for host in spec.hosts for text in (host.address, host.node_ip))]
+    endpoint = spec.endpoint
+    addresses = [endpoint.vip, endpoint.address, endpoint.host, *(text for host in spec.hosts for text in (host.address, host.node_ip))]
     yield from (IPv4Network(address) for address in addresses if address and is_ipv4(address))
     yield from (
         IPv4Network(subnet) for subnet in (spec.network.pod_subnet, spec.network.service_subnet, *_in_flags(spec).values()) if subnet

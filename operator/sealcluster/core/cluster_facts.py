@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from enum import Enum, auto
 
 from sealcluster.core.add_ons.add_on import AddOnFacts
 from sealcluster.core.etcd.data_identity import DataMark
@@ -102,6 +103,19 @@ class DeprecatedApi:
     resource: str
 
 
+class HostAnswer(Enum):
+    """What a client finds at the user's own name for the API."""
+
+    OURS = auto()
+    """An API server with a certificate of the cluster's CA."""
+    FOREIGN = auto()
+    """A server with another certificate."""
+    SILENT = auto()
+    UNRESOLVED = auto()
+    LOCAL = auto()
+    """An address of the operator's own machine, which was not connected to."""
+
+
 @dataclass(frozen=True, slots=True)
 class ClusterFacts:
     """Observation of the new cluster through its API. `reachable` is False if no API server answered."""
@@ -120,6 +134,8 @@ class ClusterFacts:
     crowded_dns: CrowdedDns | None = None
     address_serves: bool = False
     """True if an API server answers /readyz at the control plane's own address."""
+    host_answers: Mapping[str, HostAnswer] = field(default_factory=dict)
+    """By name, for `spec.endpoint.host` and `StateRecord.published_host`."""
     serving_requests: tuple[ServingRequest, ...] = ()
     """Only observed in clusters with hardened defaults."""
     drain_blockers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import copy
+import ssl
 import tempfile
 import time
 import urllib.parse
@@ -162,6 +163,12 @@ class Transport:
             if not self._closed:
                 raise
             raise closed from error
+
+    @property
+    def tls(self) -> ssl.SSLContext:
+        """The CA that the connections trust, and their client certificate."""
+        context: ssl.SSLContext = self._rest.ssl_context
+        return context
 
     def anonymous(self) -> Transport:
         """Other connections to the same server, without our identity. A client certificate of ours would count more than a token."""

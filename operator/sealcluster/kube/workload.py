@@ -18,7 +18,7 @@ from functools import partial, wraps
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core.cluster_facts import ClusterFacts, CrowdedDns, DeprecatedApi, ServingRequest
+from sealcluster.core.cluster_facts import ClusterFacts, CrowdedDns, DeprecatedApi, HostAnswer, ServingRequest
 from sealcluster.core.errors import SealError, TransientError
 from sealcluster.core.etcd.data_identity import DataMark
 from sealcluster.core.objects import Object, ObjectId
@@ -30,6 +30,7 @@ from sealcluster.kube.client import KubeClient, on_conflict
 from sealcluster.kube.deprecated_apis import requested_apis
 from sealcluster.kube.dns import DnsPlacement, move_pod
 from sealcluster.kube.drain import daemon_pods_on, evict_round
+from sealcluster.kube.endpoint_host import answer_at
 from sealcluster.kube.errors import Conflict, NotFound, Unavailable
 from sealcluster.kube.kubelets import KUBELET_SECONDS, kubelet_error
 from sealcluster.kube.leader_leases import leader_leases, lease_refusal, pod_refusal
@@ -106,7 +107,16 @@ def _sent(request: Callable[Concatenate[KubeClient, P], Awaitable[T]]) -> Callab
 class KubeWorkload:
     """The API of one cluster. `session` returns its connections, which open at first use and belong to `KubeWorkloads`."""
 
-    def __init__(self, session: Session, endpoints: Sequence[ApiServer], clock: Clock, open_tunnel: OpenTunnel | None = None) -> None:
+    def __init__(
+        self,
+        session: Session,
+        endpoints: Sequence[ApiServer],
+        clock: Clock,
+        open_tunnel: OpenTunnel | None = None,
+        *,
+        trusted: bool = False,
+    ) -> None:
+        self._trusted = trusted
         self._session = session
         self._open_tunnel = open_tunnel
         self._endpoints = tuple(endpoints)
@@ -132,6 +142,12 @@ class KubeWorkload:
         except SealError as error:  # the API refuses: right after `kubeadm init` its roles do not exist yet
             log.warning("observing the cluster: %s", error)
         return ClusterFacts()
+
+    async def answer_at(self, host: str, port: int) -> HostAnswer:
+        if not self._endpoints:
+            raise TransientError(f"connecting to {host}: no control-plane host is known", reason=Reason.ENDPOINT_UNREACHABLE)
+        transport, _ = await self._session()
+        return await answer_at(host, port, transport.tls, transport.configuration.tls_server_name, trusted=self._trusted)
 
     async def client(self) -> KubeClient | None:
         """Return a client for an API server that is ready; None if none is."""
@@ -435,11 +451,21 @@ KubeconfigFor = Callable[[str, ApiServer, str, PKI], str]
 
 
 class KubeWorkloads:
-    """Opens the APIs of new clusters (`core.ports.Workloads`). Every API server of a cluster accepts the same client certificate. Must be closed."""
+    """Opens the APIs of new clusters (`core.ports.Workloads`). Every API server of a cluster accepts the same client certificate. Must be closed.
+
+    `trusted`: whoever writes the specs may connect to this machine. Tenants of an operator may not.
+    """
 
     def __init__(
-        self, kubeconfig_for: KubeconfigFor, clock: Clock, idle: float = IDLE_SECONDS, open_tunnel: OpenTunnel | None = None
+        self,
+        kubeconfig_for: KubeconfigFor,
+        clock: Clock,
+        idle: float = IDLE_SECONDS,
+        open_tunnel: OpenTunnel | None = None,
+        *,
+        trusted: bool = False,
     ) -> None:
+        self._trusted = trusted
         self._open_tunnel = open_tunnel
         self._kubeconfig_for = kubeconfig_for
         self._clock = clock
@@ -455,7 +481,7 @@ class KubeWorkloads:
         async def session() -> tuple[Transport, _Pool]:
             return await self._session(key, endpoints[0], pki)
 
-        return KubeWorkload(session, endpoints, self._clock, self._open_tunnel)
+        return KubeWorkload(session, endpoints, self._clock, self._open_tunnel, trusted=self._trusted)
 
     async def close(self) -> None:
         """Close every pool."""

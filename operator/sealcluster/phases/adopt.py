@@ -350,7 +350,7 @@ def _require_matching_settings(view: ClusterView, cluster: ForeignCluster) -> No
         if in_cluster != in_spec:
             raise _refused(f"spec.{path} is {in_spec}, but the cluster has {in_cluster}", f"set it to {in_cluster}")
     extra_names = found.get("certificates", {}).get("extraSANs", ())
-    lost = [name for name in extra_names if name not in spec.certificates.extra_sans]
+    lost = [name for name in extra_names if name not in spec.own_api_names]
     if lost:
         why = f"the API servers' certificates have the names {', '.join(lost)}"
         raise _refused(why, "add them to spec.certificates.extraSANs")

@@ -1,7 +1,9 @@
 """Publish the admin kubeconfig as Secret `<name>-kubeconfig`.
 
-It always points to the control plane's own address or to a healthy API server.
+It always points to the user's own name for the API, to the control plane's own address, or to a healthy API server.
 """
+
+from dataclasses import replace
 
 from sealcluster.core.keys.renewal import is_due, wrong_clock
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Stops
@@ -11,6 +13,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context, Phase
 from sealcluster.rules.kubeadm.kubeadm_inputs import certificate_policy
 from sealcluster.rules.names import REACHABLE_API_SERVER
+from sealcluster.rules.network.endpoint_host import published_host
 
 WRITE = ActionType("write", "write the kubeconfig", Stops.NOTHING)
 
@@ -38,10 +41,13 @@ class Kubeconfig(Phase):
     async def apply(self, context: Context, view: ClusterView, action: Action) -> None:
         """Issue a client certificate, and publish a kubeconfig with it."""
         assert view.pki is not None and view.leader is not None
+        host = published_host(view)
+        if host != view.state.published_host:
+            await context.executor.update_state(lambda state: replace(state, published_host=host))
         text = context.certs.kubeconfig(
             view.pki,
             view.name,
-            own_address(view) or view.leader.api_address,
+            host or own_address(view) or view.leader.api_address,
             int(view.spec.endpoint.port),
             view.server_name,
             certificate_policy(view),
@@ -64,6 +70,8 @@ def own_address(view: ClusterView) -> str | None:
 
 def _why_write(view: ClusterView) -> str | None:
     """Return why a new kubeconfig is needed, or None if the published one is good."""
+    if published_host(view) != view.state.published_host:
+        return "spec.endpoint.host has changed, or what answers there"
     if not _has_good_server(view):
         return "it is missing, or its API server does not answer or was replaced"
     if not is_due(view, view.kubeconfig_renewal) or wrong_clock(view):
@@ -74,8 +82,8 @@ def _why_write(view: ClusterView) -> str | None:
 
 
 def _has_good_server(view: ClusterView) -> bool:
-    """Return whether the kubeconfig points to the control plane's own address or, without one, to a ready host."""
-    if address := own_address(view):
+    """Return whether the kubeconfig points to the user's name or the control plane's own address or, without both, to a ready host."""
+    if address := published_host(view) or own_address(view):
         return _points_to(view, address)
     ready = (host for host in view.serving_control_plane if host.name in view.cluster.ready_control_plane)
     return any(_points_to(view, host.api_address) for host in ready)

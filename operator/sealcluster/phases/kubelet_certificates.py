@@ -169,7 +169,7 @@ def _has_ssh_address_alone(view: ClusterView, host: HostView) -> bool:
     taken = {name for other in view.hosts.values() if other.name != host.name for name in (other.name, other.address, other.node_ip)}
     taken |= {spec.endpoint.domain, spec.endpoint.address or "", spec.endpoint.vip, spec.registry.domain}
     if not host.is_control_plane:
-        taken |= set(spec.certificates.extra_sans)
+        taken |= set(spec.own_api_names)
     return host.address not in taken
 
 

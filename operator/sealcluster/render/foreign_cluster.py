@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from sealcluster.api.scalars import is_ipv4
+from sealcluster.api.scalars import is_ipv4, is_same_host
 from sealcluster.core.hosts.inspection import COMPONENTS, HostInspection, addresses_in
 from sealcluster.core.kubeadm.flags import Flags, parse_flags
 from sealcluster.readers import yaml_reader
@@ -146,9 +146,7 @@ def _for_all_hosts(control_plane: Sequence[HostInspection]) -> Document:
 
 def names_a_host(name: str, inspection: HostInspection) -> bool:
     """Return True if a DNS name is that of one of the cluster's Nodes, with or without a domain."""
-    return not is_ipv4(name) and any(
-        node.name in (name, name.partition(".")[0]) or node.name.startswith(f"{name}.") for node in inspection.nodes
-    )
+    return not is_ipv4(name) and any(is_same_host(name, node.name) for node in inspection.nodes)
 
 
 def other_ports(name: str, port: int, hosts: Iterable[HostInspection]) -> list[str]:

@@ -19,6 +19,7 @@ from functools import cached_property
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.conditions import Reason
 from sealcluster.api.status import AddOnState, AddOnStatus, ConditionStatus
+from sealcluster.core.cluster_facts import HostAnswer
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.view import ClusterView
@@ -27,6 +28,7 @@ from sealcluster.phases import Phase
 from sealcluster.phases.application_images import unready_add_on
 from sealcluster.phases.kubeconfig import own_address
 from sealcluster.phases.rollout import UNDRAINED
+from sealcluster.rules.network.endpoint_host import published_host
 from sealcluster.rules.repair.diagnosis import diagnoses
 from sealcluster.status.add_ons import add_on_statuses, network_add_on_starts
 from sealcluster.status.causes import explained_timeout
@@ -141,8 +143,12 @@ class Report:
     def verified_endpoint(self) -> str | None:
         """The URL of an API server that answers now with a certificate of the cluster's own CA, or None.
 
-        An address in the spec proves nothing by itself, because it may be that of another cluster.
+        An address in the spec proves nothing by itself, because it may be that of another cluster. Nor does one in the records, which a
+        tenant can edit.
         """
+        host = self.view.state.published_host
+        if host and published_host(self.view):
+            return self._url(host) if self.view.cluster.host_answers.get(host) is HostAnswer.OURS else None
         if own := own_address(self.view):
             return self._url(own) if self.view.cluster.address_serves else None
         return self._url(self.view.leader.api_address) if self.view.leader is not None else None

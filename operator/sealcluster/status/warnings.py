@@ -15,6 +15,7 @@ from sealcluster.rules.keys.custom_cas import custom_ca_warnings
 from sealcluster.rules.kubeadm.kubelet_settings import kubelet_warnings
 from sealcluster.rules.kubeadm.spec_doubts import misread_keys, spec_doubts
 from sealcluster.rules.kubeadm.taints import taint_warnings
+from sealcluster.rules.network.endpoint_host import host_warnings
 from sealcluster.rules.power.messages import power_warnings
 from sealcluster.rules.registry.kept_images import copy_warnings
 from sealcluster.rules.registry.registry_access import registry_warnings
@@ -50,6 +51,7 @@ def status_warnings(view: ClusterView) -> tuple[str, ...]:
 
 def _warnings(view: ClusterView) -> Iterator[str]:
     yield from retired_key_warnings(view)
+    yield from host_warnings(view)
     yield from power_warnings(view)
     yield from halt_warnings(view)
     yield from hold_warnings(view)

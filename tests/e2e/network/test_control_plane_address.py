@@ -1,6 +1,5 @@
 """The control plane's own address moves from host to host while a client writes through it."""
 
-import http.client
 import json
 import time
 
@@ -8,7 +7,7 @@ import pytest
 
 from labkit.cleanliness import REBOOTED, assert_clean, picture
 from labkit.product import wait_for
-from labkit.traffic import ApiClient
+from labkit.traffic import SteadyClient
 from sealab.versions import KUBERNETES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400)]
@@ -17,39 +16,6 @@ LIMIT = 5.0
 """Seconds for which the client may get no answer when its host is gone."""
 SLOWER = 10.0
 """Seconds when the host is still there, but its API server stops."""
-
-
-class Client(ApiClient):
-    """Writes and reads through one address, without a pause after a failure. The server's certificate must name the address."""
-
-    silence = 0.0
-    """Longest time without an answer, in seconds."""
-
-    def _run(self):
-        self._context.check_hostname = True
-        answered = time.monotonic()
-        while not self._stop.wait(0.1):
-            self._count += 1
-            address = self.addresses()[0]
-            try:
-                self._ask(address, "PATCH", "/traffic", {"data": {"count": str(self._count)}})
-                seen = self._ask(address, "GET", "/traffic")
-            except (OSError, http.client.HTTPException, AssertionError):
-                continue
-            finally:
-                self.silence = max(self.silence, time.monotonic() - answered)
-            answered = time.monotonic()
-            self.writes += 1
-            if int(seen["data"]["count"]) != self._count:
-                self.failures.append(f"wrote {self._count}, read {seen['data']['count']}")
-
-    def goes_on(self, what, writes=20):
-        """Waits for more answers, and returns and resets the longest silence."""
-        until = self.writes + writes
-        wait_for(f"answers after {what}", lambda: self.writes > until, 60)
-        silence, self.silence = self.silence, 0.0
-        print(f"{what}: {silence:.1f} s without an answer")  # noqa: T201 - pytest shows it with -s, and when a test fails
-        return silence
 
 
 def unused(machine, number):
@@ -132,7 +98,7 @@ def test_the_control_planes_address_outlives_each_of_its_hosts(managed, fault):
     here.ready()
     assert published(here) == {f"https://{first}:6443"}
 
-    with Client(here.cluster().kubeconfig, lambda: [first], here.site.folder, timeout=1.0) as client:
+    with SteadyClient(here.cluster().kubeconfig, lambda: [first], here.site.folder, timeout=1.0) as client:
         client.goes_on("the start")
         for happens in (loses_power, shuts_down, is_cut_off, freezes, loses_its_api_server):
             machine = machines[holder(machines, first)]

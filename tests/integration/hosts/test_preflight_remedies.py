@@ -28,7 +28,7 @@ NOT_RUN_HERE = {
     "installs packages, as in test_install_packages.py": "kubeadm-tools tools",
     "removes a package, and needs a running systemd": "runtime",
     "edits the spec or an image": "address address-unique control-plane-address control-plane-odd declarations kubelet-settings "
-    "custom-ca kubeadm-ignores load-balancer-image name shared-resolver variables",
+    "custom-ca endpoint-domain endpoint-vip kubeadm-ignores load-balancer-image name shared-resolver variables",
     "needs IPVS or a compiled BPF program, and is a row of test_former_network.py": "leftover-bpf leftover-ipvs",
     "needs a cluster, and is simulated": "installation-unique journal owner reach",
 }

@@ -1,21 +1,16 @@
 """A real haproxy with our configuration in front of masters that come and go."""
 
 import http.client
-import os
-import platform
 import ssl
-import subprocess
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
 
 import pytest
 
-from sealab.debian import installed
+from labkit.haproxy import running
 from sealab.plane.ports import free_port
 from sealcluster.pki.authority import create_authority
 from sealcluster.pki.keys import KeyAlgorithm
@@ -81,21 +76,6 @@ def masters(context) -> Iterator[list[Master]]:
     for master in started:
         if master.thread.is_alive():
             master.stop()
-
-
-@contextmanager
-def running(config: Path) -> Iterator[subprocess.Popen[bytes]]:
-    root = installed(["haproxy"])
-    environment = {**os.environ, "LD_LIBRARY_PATH": str(root / "usr/lib" / f"{platform.machine()}-linux-gnu")}
-    program = root / "usr/sbin/haproxy"
-    checked = subprocess.run([program, "-c", "-f", config], env=environment, capture_output=True, text=True, check=False)
-    assert checked.returncode == 0, checked.stderr
-    assert "WARNING" not in checked.stderr
-    with subprocess.Popen([program, "-db", "-f", config], env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
-        try:
-            yield process
-        finally:
-            process.kill()
 
 
 def ask(port: int) -> str | None:

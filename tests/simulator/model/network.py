@@ -46,6 +46,8 @@ class Network:
     bastion_answers: bool = True
     external: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """Addresses of external load balancers, with their backend addresses."""
+    strangers: set[str] = field(default_factory=set)
+    """Addresses at which a server outside the model answers with a CA of its own."""
     names: dict[str, str] = field(default_factory=dict)
     """Addresses by DNS name."""
     forwarded: dict[tuple[str, int], str] = field(default_factory=dict)

@@ -8,7 +8,8 @@ from dataclasses import replace
 from typing import cast
 
 from sealcluster.api.conditions import Reason
-from sealcluster.core.cluster_facts import ClusterFacts, CrowdedDns, DeprecatedApi, LeaderLease, NodeFacts, ServingRequest
+from sealcluster.api.scalars import is_ipv4
+from sealcluster.core.cluster_facts import ClusterFacts, CrowdedDns, DeprecatedApi, HostAnswer, LeaderLease, NodeFacts, ServingRequest
 from sealcluster.core.errors import TransientError
 from sealcluster.core.network.network_facts import NetworkObjects
 from sealcluster.core.objects import Object, ObjectId, PodProblem, owner_references
@@ -41,6 +42,8 @@ class ModelWorkloads:
         """True while some kind of object cannot be listed."""
         self.listings = 0
         """How often all pods were read."""
+        self.connections = 0
+        """How many went to a user's own name for the API. A load balancer takes its backends in turn."""
         self.user_pods: UserPods | None = None
         """Without them, a Node has only a number of pods."""
         self.applications: Applications | None = None
@@ -84,6 +87,22 @@ class ModelWorkload:
             dns_ready=dns or "coredns" in kube.deleted_addons,
             has_dns_deployment="coredns" not in kube.deleted_addons,
         )
+
+    async def answer_at(self, host: str, port: int) -> HostAnswer:
+        """Who answers at a name or an address: a machine, the holder of a VIP, or the next healthy backend of a load balancer."""
+        await self._latency()
+        network, planes = self._model.network, self._model.control_planes
+        address = network.names.get(host, host)
+        if not is_ipv4(address):
+            return HostAnswer.UNRESOLVED
+        backends = network.external.get(address, (address,))
+        machines = (network.at(each) or self._model.holder(each) for each in backends)
+        behind = [(machine, planes.of(machine)) for machine in machines if machine and network.operator_reaches(machine)]
+        serving = [kube for machine, kube in behind if kube and kube.port == port and planes.api_up(machine, kube, self._model.now())]
+        answers = [HostAnswer.OURS if kube is planes.by_ca.get(self._ca) else HostAnswer.FOREIGN for kube in serving]
+        answers += [HostAnswer.FOREIGN for each in backends if each in network.strangers]
+        self._parent.connections += 1
+        return answers[self._parent.connections % len(answers)] if answers else HostAnswer.SILENT
 
     def _ready(self, kube: ModelKube | None) -> dict[str, Machine]:
         if kube is None:

@@ -46,6 +46,8 @@ class ArgoCD:
     plane: Plane
     version: str = VERSION
     processes: dict[str, Process] = field(default_factory=dict)
+    launcher: Sequence[str] = ()
+    """A command that runs each of Argo CD's processes in its own place."""
 
     @property
     def folder(self) -> Path:
@@ -179,7 +181,7 @@ class ArgoCD:
     def _in_namespace(self, argv: list[str]) -> list[str]:
         nsenter = shutil.which("nsenter", path=SEARCH)
         assert nsenter is not None  # install() has installed it
-        return [nsenter, f"--net=/proc/{self.processes['netns'].pid}/ns/net", *argv]
+        return [*self.launcher, nsenter, f"--net=/proc/{self.processes['netns'].pid}/ns/net", *argv]
 
     def _spawn(self, name: str, argv: list[str], environment: dict[str, str]) -> None:
         self.processes[name] = spawn(argv, self.folder / f"{name}.log", self.plane.folder, environment)

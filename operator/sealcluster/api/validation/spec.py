@@ -25,6 +25,8 @@ _IPV6_SERVICE_PREFIXES = range(108, 125)
 
 _SHORTEST_SILENCE = 60
 
+_LONGEST_LABEL = 63
+
 _NODE_PREFIX = 24
 """Prefix length of each Node's part of the pod network, unless spec.kubeadm sets node-cidr-mask-size."""
 
@@ -42,6 +44,7 @@ def validate(spec: SealClusterSpec) -> list[FieldError]:
         _network_errors,
         _dual_stack_errors,
         _endpoint_errors,
+        _endpoint_host_errors,
         kubeadm_errors,
         host_kubelet_errors,
         api_server_errors,
@@ -133,6 +136,16 @@ def _endpoint_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
     default = type(endpoint)().vip
     if endpoint.load_balancer is LoadBalancer.EXTERNAL and endpoint.vip == default:
         yield FieldError("spec.endpoint.vip", "must be the address of your load balancer if spec.endpoint.loadBalancer is External")
+
+
+def _endpoint_host_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
+    host, path = spec.endpoint.host, "spec.endpoint.host"
+    if not host:
+        return
+    if max(map(len, host.split("."))) > _LONGEST_LABEL:
+        yield FieldError(path, f"has more than {_LONGEST_LABEL} characters between two dots, which DNS does not allow: shorten it")
+    if host == spec.endpoint.vip and spec.endpoint.load_balancer is not LoadBalancer.EXTERNAL:
+        yield FieldError(path, "equals spec.endpoint.vip, which exists only inside each worker: choose an address that clients reach")
 
 
 def _is_every_address(bind_address: str) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from sealcluster.core.cluster_facts import ClusterFacts, CrowdedDns, DeprecatedApi, LeaderLease, ServingRequest
+from sealcluster.core.cluster_facts import ClusterFacts, CrowdedDns, DeprecatedApi, HostAnswer, LeaderLease, ServingRequest
 from sealcluster.core.network.network_facts import NetworkObjects
 from sealcluster.core.objects import Object, ObjectId, PodProblem
 from sealcluster.core.ports.hosts import HostTarget
@@ -52,6 +52,9 @@ class Workload(Protocol):
 
     async def facts(self) -> ClusterFacts:
         """Observe the cluster. Does not raise if the API is down; `reachable` is False then."""
+
+    async def answer_at(self, host: str, port: int) -> HostAnswer:
+        """Return who answers a new connection to this name or address, which a tenant may have chosen."""
 
     async def network_objects(self) -> NetworkObjects:
         """Read the objects that the pod network, Services and DNS consist of."""

@@ -212,6 +212,8 @@ class StateRecord(Record):
     rebuild: str = ""
     """Digest (SHA-256, hex) of the snapshot of etcd from which `kubeadm init` has to build the control plane again, because all its hosts were lost.
     Empty: no such thing was asked for, or it is done."""
+    published_host: StoredIfSet[str] = ""
+    """The value of `spec.endpoint.host` that has answered last, and that clients were told (`rules.network.endpoint_host`)."""
     derived: Mapping[str, Derived] = field(default_factory=dict, compare=False, repr=False)
     """By the name of the field: what `migrated` has filled in. This is not stored."""
 

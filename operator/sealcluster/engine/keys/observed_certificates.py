@@ -98,7 +98,7 @@ def _adopted_identity(view: ClusterView, identity: NodeIdentity, present: tuple[
     address = identity.address
     if address not in present:
         address = next(filter(is_ipv4, present), address)
-    return replace(identity, address=address, sans=tuple(map(str, view.spec.certificates.extra_sans)))
+    return replace(identity, address=address, sans=view.spec.own_api_names)
 
 
 def _expiry(known: Knowledge, pem: str) -> float | None:

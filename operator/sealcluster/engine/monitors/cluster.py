@@ -17,6 +17,7 @@ from sealcluster.engine.async_utils import monotonic
 from sealcluster.engine.knowledge import Knowledge
 from sealcluster.engine.monitors.add_ons import AddOnMonitor
 from sealcluster.engine.monitors.admission import AdmissionMonitor
+from sealcluster.engine.monitors.endpoint_host import EndpointHostMonitor
 from sealcluster.engine.monitors.leases import LeaseMonitor
 from sealcluster.engine.monitors.polled import Polled, attempt
 from sealcluster.engine.monitors.upgrade import DeprecatedApis, StoredSettings
@@ -41,6 +42,7 @@ class ClusterProbes:
         self._add_ons = AddOnMonitor(known)
         self._deprecated_apis = DeprecatedApis(known)
         self._admission = AdmissionMonitor(known)
+        self._endpoint_host = EndpointHostMonitor(known)
         self._leases = LeaseMonitor(known)
         self._volumes = VolumeMonitor(known)
         self._stored_settings = StoredSettings(known)
@@ -75,6 +77,7 @@ class ClusterProbes:
             facts = replace(facts, kubeadm_version="" if version is UNKNOWN else version)
         facts = replace(
             facts,
+            host_answers=await self._endpoint_host.observe(view),
             pod_refusal=await self._admission.observe(view),
             stale_leases=await self._leases.observe(view),
             deprecated_apis=await self._deprecated_apis.observe(view, facts),

@@ -182,7 +182,7 @@ class _Splitter:
         self.note(
             f"ClusterConfiguration.controlPlaneEndpoint only gets {host} into the certificates, because each worker "
             "balances the API servers itself: for a load balancer of yours, set spec.endpoint.vip and "
-            "loadBalancer: External; for a floating VIP, set spec.endpoint.address"
+            "loadBalancer: External; for a floating VIP, set spec.endpoint.address; for the kubeconfig, set spec.endpoint.host"
         )
 
     def init(self, document: Document) -> None:

@@ -32,7 +32,7 @@ def cluster_inputs(view: ClusterView) -> ClusterInputs:
     all_have_ipvs = bool(observed) and all(facts.ipvs for facts in observed)
     mode, _ = choose_proxy_mode(str(spec.network.proxy_mode), minor, has_ipvs=all_have_ipvs)
     env: Mapping[str, str] = host_env(view, view.control_plane[0]) if view.control_plane else {}
-    extra_sans = [str(name) for name in spec.certificates.extra_sans]
+    extra_sans = list(spec.own_api_names)
     if spec.endpoint.address:
         extra_sans.append(str(spec.endpoint.address))
     user = spec.kubeadm

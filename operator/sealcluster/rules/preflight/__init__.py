@@ -9,6 +9,7 @@ hosts if it concerns the cluster, while the others go on. A warning stops nothin
 - Are the commands there? `commands.py`, and `packages.py` for the packages that would bring them
 - Is there enough disk space? `disk.py`
 - Are ports free, and addresses and routes right? `network.py`, with `overlaps.py` for subnets
+- Does an address or a name stand in the wrong field of `spec.endpoint`? `endpoint.py`
 - Which connections between hosts are tested? `links.py`, with the ports in `port_numbers.py`
 - What follows from a closed port? `reach.py`
 - Has a former cluster left interfaces or firewall rules? `former_network.py`

@@ -27,6 +27,7 @@ from sealcluster.rules.preflight.commands import how_to_install, needed_commands
 from sealcluster.rules.preflight.containers import check_container
 from sealcluster.rules.preflight.deferred import check_other_runtime, with_clock_deferrals, with_deferrals
 from sealcluster.rules.preflight.disk import check_disks, check_inodes, check_room_for_etcd, kubelet_settings_of_image
+from sealcluster.rules.preflight.endpoint import check_endpoint
 from sealcluster.rules.preflight.former_network import check_former_network
 from sealcluster.rules.preflight.ignored import is_ignored
 from sealcluster.rules.preflight.needs import LATER_NEEDS
@@ -103,6 +104,7 @@ def _check_across_hosts(view: ClusterView, observed: Observed) -> Iterator[Check
     yield from _check_unique_node_addresses(observed)
     yield from with_clock_deferrals(view, _check_clocks(view, observed))
     yield from check_custom_cas(view)
+    yield from check_endpoint(view, observed)
     count = len(view.control_plane)
     if count % 2 == 0:
         yield Check(

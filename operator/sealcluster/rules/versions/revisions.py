@@ -35,6 +35,8 @@ def addresses(spec: SealClusterSpec) -> Iterator[tuple[tuple[object, ...], str]]
         is_in_reached_network = host.internal_ip == host.address and not host.only_for_ssh
         if spec.endpoint.address and is_in_reached_network:
             yield (spec.endpoint.address, 0, site), "spec.endpoint.address"
+        if spec.endpoint.host and index == 0:
+            yield (spec.endpoint.host, spec.endpoint.port, site), "spec.endpoint.host"
 
 
 def is_wiped_at_deletion(spec: SealClusterSpec) -> bool:
