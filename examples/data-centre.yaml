@@ -61,7 +61,7 @@ spec:
     dataFrom:
       secretKeyRef: {name: monitoring-smtp, key: smtp.yaml}
   network: {podSubnet: 10.64.0.0/14, serviceSubnet: 10.96.0.0/16, dnsDomain: dc.example, proxyMode: nftables}
-  endpoint: {domain: api.dc.example, port: 6443, vip: 10.30.0.5, loadBalancer: External}
+  endpoint: {host: api.example, domain: api.dc.example, port: 6443, vip: 10.30.0.5, loadBalancer: External}
   registry: {domain: registry.dc.example, port: 5000, distribution: Sync}
   kubeadm:
     cluster:
@@ -71,6 +71,6 @@ spec:
         - {name: event-ttl, value: 24h0m0s}
     kubelet:
       maxPods: 200
-  certificates: {validity: 1y, caValidity: 20y, extraSANs: [api.example, 203.0.113.5]}
+  certificates: {validity: 1y, caValidity: 20y, extraSANs: [203.0.113.5]}
   rollout: {maxUnavailable: 10%, drain: {timeout: 15m}}
   deletionPolicy: Retain

@@ -94,7 +94,7 @@ VALUES: Mapping[str, Sequence[Any]] = {
     "network.podSubnet": ["100.64.0.0/12"],
     "network.serviceSubnet": ["10.97.0.0/22"],
     "network.dnsDomain": ["other.local"],
-    "endpoint.host": ["k8s.example", "10.0.0.11"],  # the first does not resolve
+    "endpoint.host": ["k8s.example", "10.0.0.202"],  # neither answers: one that did would stay published by design
     "endpoint.domain": ["api.example"],
     "endpoint.vip": ["10.103.97.3"],
     "endpoint.address": ["10.0.0.200", "10.0.0.201"],

@@ -1142,12 +1142,10 @@ spec:
                     minLength: 1
                     type: string
                     x-kubernetes-validations:
-                    - message: must be a DNS name in lower case or an IPv4 address, such as api.example.com, without https://
-                        and without a port
+                    - message: must be a DNS name in lower case or an IPv4 address, without https:// and without a port
                       rule: 'isIP(self) ? ip(self).family() == 4 : self.matches(''^([a-z0-9]([-a-z0-9]*[a-z0-9])?[.])*[a-z]([-a-z0-9]*[a-z0-9])?$'')'
-                    description: Your own DNS name or IPv4 address for the API, such as that of a load balancer. It joins
-                      the certificates without a restart. Once it answers at `port` with the cluster's CA, the kubeconfig,
-                      the status and Argo CD use it, also while it is down.
+                    description: Your own DNS name or IPv4 address for the API, such as that of a load balancer. Once it answers
+                      at `port` with the cluster's CA, the kubeconfig, the status and Argo CD use it.
                   domain:
                     default: apiserver.cluster.local
                     description: 'DNS name of the control plane inside the cluster. Every host resolves it through /etc/hosts,
@@ -1174,17 +1172,15 @@ spec:
                     x-kubernetes-validations:
                     - message: must be an IPv4 address, such as 10.0.0.11
                       rule: isIP(self) && ip(self).family() == 4
-                    description: 'Floating VIP for a highly available (HA) control plane: an IPv4 address in the hosts'' own
-                      network, for clients outside the cluster. One control-plane host has it, and it fails over to another
-                      one within seconds. It must be unused, and in a network of every control-plane host. It does not work
-                      in networks that ignore ARP announcements, like those of most public clouds. Default: kubeconfigs name
-                      one control-plane host.'
+                    description: 'Floating VIP for a highly available (HA) control plane: an IPv4 address for clients outside
+                      the cluster. It fails over within seconds. It must be unused, and in a network of every control-plane
+                      host. It needs ARP, which most public clouds ignore.'
                   vip:
                     default: 10.103.97.2
-                    description: 'Not the floating VIP for kubectl and other clients: that is spec.endpoint.address. This
-                      IPv4 address exists only inside each worker, where lvscare balances it over the API servers. With loadBalancer
-                      External: the address of your load balancer. Cannot be changed once the first host is being set up:
-                      certificates and kubeconfig files of the cluster contain it. Default: 10.103.97.2.'
+                    description: 'Not for kubectl and other clients: see host and address. This IPv4 address exists only inside
+                      each worker, where lvscare balances it over the API servers. With loadBalancer External: the address
+                      of your load balancer. Cannot be changed once the first host is being set up: certificates and kubeconfig
+                      files of the cluster contain it. Default: 10.103.97.2.'
                     maxLength: 64
                     minLength: 1
                     type: string

@@ -121,8 +121,8 @@ class Endpoint(ApiModel):
     """Addresses of the control plane, for clients and inside the cluster."""
 
     host: ApiHost | None = None
-    """Your own DNS name or IPv4 address for the API, such as that of a load balancer. It joins the certificates without a restart. Once it
-    answers at `port` with the cluster's CA, the kubeconfig, the status and Argo CD use it, also while it is down."""
+    """Your own DNS name or IPv4 address for the API, such as that of a load balancer. Once it answers at `port` with the cluster's CA,
+    the kubeconfig, the status and Argo CD use it."""
 
     domain: Annotated[DnsName, Immutable(_ENDPOINT)] = "apiserver.cluster.local"
     """DNS name of the control plane inside the cluster. Every host resolves it through /etc/hosts, so it must not be a host's name."""
@@ -131,12 +131,11 @@ class Endpoint(ApiModel):
     """Port of the API servers and of the load balancer in front of them. An external load balancer must listen on it too."""
 
     address: IPv4 | None = None
-    """Floating VIP for a highly available (HA) control plane: an IPv4 address in the hosts' own network, for clients outside the cluster. One
-    control-plane host has it, and it fails over to another one within seconds. It must be unused, and in a network of every control-plane host. It does
-    not work in networks that ignore ARP announcements, like those of most public clouds. Default: kubeconfigs name one control-plane host."""
+    """Floating VIP for a highly available (HA) control plane: an IPv4 address for clients outside the cluster. It fails over within
+    seconds. It must be unused, and in a network of every control-plane host. It needs ARP, which most public clouds ignore."""
 
     vip: Annotated[IPv4, Immutable(_ENDPOINT)] = "10.103.97.2"
-    """Not the floating VIP for kubectl and other clients: that is spec.endpoint.address. This IPv4 address exists only inside each worker,
+    """Not for kubectl and other clients: see host and address. This IPv4 address exists only inside each worker,
     where lvscare balances it over the API servers. With loadBalancer External: the address of your load balancer."""
 
     load_balancer: LoadBalancer = LoadBalancer.AUTO

@@ -140,7 +140,7 @@ def test_everything_else_can_be_changed(seal_plane: Plane) -> None:
         ],
         "images": [{"name": "a", "ref": "r.example/a:1"}, {"name": "kubernetes", "ref": "r.example/kubernetes:v1.34.4"}],
         "certificates": {"extraSANs": ["api.example"], "validity": "1y"},
-        "endpoint": {"loadBalancer": "haproxy"},
+        "endpoint": {"loadBalancer": "haproxy", "host": "api.example"},
         "rollout": {"maxUnavailable": "25%"},
     }
     status, answer = send(seal_plane, "PATCH", f"{COLLECTION}/living", {"spec": change}, content_type="application/merge-patch+json")

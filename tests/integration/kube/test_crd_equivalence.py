@@ -134,6 +134,7 @@ SECTIONS: dict[str, st.SearchStrategy[Any]] = {
         domain=DOMAINS,
         port=PORTS,
         vip=ADDRESSES,
+        host=some("api.example", "10.0.0.1", "10.0.0.256", "fd00::1", "api.example:6443", ""),
         loadBalancer=some("Auto", "lvscare", "haproxy", "External", "x"),
         loadBalancerImage=some("a", ""),
     ),

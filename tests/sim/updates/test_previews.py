@@ -23,6 +23,12 @@ def test_a_drain_a_restart_and_a_reset_are_predicted():
 
 
 @pytest.mark.thorough
+def test_a_name_for_the_api_stops_nothing():
+    ((_, verdict),) = previews.verdicts([Edit(1, [Change("endpoint.host", "10.0.0.11")])])
+    assert (verdict.mistakes, list(verdict.events)) == ([], [])
+
+
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", sampling.rotating(range(1, 6)))
 def test_a_random_edit_does_what_was_predicted(seed):
     ((edit, verdict),) = previews.verdicts([previews.draw(seed)])

@@ -83,6 +83,8 @@ bad:
 - {name: VIP among the pods, spec: {network: {podSubnet: 10.72.0.0/13}, endpoint: {vip: 10.72.0.9}}, field: spec.endpoint.vip, says: lies inside network.podSubnet}
 - {name: VIP among the services, spec: {network: {serviceSubnet: 10.96.0.0/16}, endpoint: {vip: 10.96.0.9}}, field: spec.endpoint.vip, says: lies inside network.serviceSubnet}
 - {name: VIP that is none, spec: {endpoint: {vip: nowhere}}, field: spec.endpoint.vip, says: must be an IPv4 address}
+- {name: API host as a URL, spec: {endpoint: {host: "https://api.example"}}, field: spec.endpoint.host, says: without https://}
+- {name: API host with a port, spec: {endpoint: {host: "api.example:6443"}}, field: spec.endpoint.host, says: without a port}
 - {name: unknown proxy mode, spec: {network: {proxyMode: ebpf}}, field: spec.network.proxyMode}
 - {name: unknown load balancer, spec: {endpoint: {loadBalancer: nginx}}, field: spec.endpoint.loadBalancer}
 - {name: domain in capitals, spec: {endpoint: {domain: API.example}}, field: spec.endpoint.domain}

@@ -63,6 +63,8 @@ BAD = [
      "spec.network.serviceSubnet", "between /12 and /28"),
     ("services too few", {"network": {"serviceSubnet": "10.96.0.0/29"}}, "spec.network.serviceSubnet", "between /12 and /28"),
     ("pods too few", {"network": {"podSubnet": "100.64.0.0/24"}}, "spec.network.podSubnet", "room for 1 nodes"),
+    ("the workers' VIP for clients", {"endpoint": {"host": "10.103.97.2"}}, "spec.endpoint.host", "only inside each worker"),
+    ("a name that DNS cannot have", {"endpoint": {"host": f"{'a' * 64}.example"}}, "spec.endpoint.host", "63 characters"),
     ("one name for two", {"registry": {"domain": "apiserver.cluster.local"}}, "spec.registry.domain", "different names"),
     ("one port for two", {"registry": {"port": 6443}}, "spec.registry.port", "different ports"),
     ("external balancer without an address", {"endpoint": {"loadBalancer": "External"}}, "spec.endpoint.vip", "address of your load balancer"),
@@ -114,7 +116,7 @@ def test_errors_do_not_repeat_secrets() -> None:
     "over",
     [
         {"hosts": [host("a", "10.0.0.1", nodeIP="10.0.0.1")]},
-        {"hosts": [host("a", "10.103.97.2")], "endpoint": {"loadBalancer": "External", "vip": "10.103.97.3"}},
+        {"hosts": [host("a", "10.103.97.2")], "endpoint": {"loadBalancer": "External", "vip": "10.103.97.3", "host": "10.103.97.3"}},
         {"network": {"podSubnet": "100.64.0.0/24"}, "kubeadm": {"cluster": {"controllerManager": {"extraArgs": {"node-cidr-mask-size": "26"}}}}},
         {"kubeadm": {"cluster": {"apiServer": {"extraArgs": {"token-auth-file": "/etc/tokens"}}, "etcd": {"local": {"dataDir": "/data"}}}}},
         {"kubeadm": {"kubelet": {"tlsPrivateKeyFile": "/etc/key", "tlsCipherSuites": ["A", "B"]}}},

@@ -116,6 +116,14 @@ def test_a_mistake_beside_a_valid_cluster_is_not_skipped(cli, documents, says):
     assert says in done.err
 
 
+def test_two_clusters_cannot_have_one_name_for_their_apis(cli):
+    write("git/a.yaml", cluster(endpoint={"host": "api.example"}))
+    write("git/b.yaml", cluster("b", 2, endpoint={"host": "api.example", "port": 7443}))
+    assert cli("validate", "-f", "git").code == 0
+    write("git/b.yaml", cluster("b", 2, endpoint={"host": "api.example"}))
+    assert "spec.endpoint.host: api.example is also used by a" in cli("validate", "-f", "git").err
+
+
 def test_a_manifest_in_another_encoding_is_not_skipped(cli):
     write("git/a.yaml", cluster())
     Path("git/b.yaml").write_text("# für später\n" + yaml.safe_dump(cluster("b", 2)), encoding="latin-1")
