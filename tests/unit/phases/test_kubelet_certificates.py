@@ -51,7 +51,17 @@ AS_API = {"certificates": {"extraSANs": [PUBLIC]}}
         ({"address": "gate.example", "port": 2222}, {}, "gate.example", False),
         ({}, {}, "198.51.100.22", False),
     ],
-    ids=["address", "name", "control plane", "the API's address", "the API's name", "its own name", "router", "shared", "only by its own word"],
+    ids=[
+        "address",
+        "name",
+        "control plane",
+        "the API's address",
+        "the API's name",
+        "its own name",
+        "router",
+        "shared",
+        "only by its own word",
+    ],
 )
 def test_a_serving_certificate_may_have_the_address_for_ssh_if_that_is_the_hosts_alone(entry, settings, added, is_approved):
     one = {"name": "one", "address": PUBLIC, "nodeIP": "10.0.1.1", "roles": ["worker"]} | entry
