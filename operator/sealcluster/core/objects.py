@@ -83,6 +83,8 @@ class PodProblem:
     text: str
     is_error: bool = True
     """False if it often ends by itself, as when a pod waits for a Node or a volume."""
+    volume_is_held: bool = False
+    """True if the pod's event says that another Node has its volume."""
 
 
 def uid_of(found: Object) -> str:

@@ -4,6 +4,7 @@ import asyncio
 from dataclasses import dataclass, field
 from types import SimpleNamespace
 
+from sealcluster.core.objects import PodProblem
 from sealcluster.phases.steps.drains import DRAIN_ROUND
 from sealcluster.phases.steps.last_replicas import CarefulEviction
 from tables import table
@@ -20,6 +21,7 @@ class Api:
     pods: list
     warning: str = ""
     spec: dict = field(default_factory=dict)
+    problem: PodProblem | None = None
 
     async def pods_on(self, node):
         return [each for each in self.pods if each["spec"]["nodeName"] == node]
@@ -36,7 +38,7 @@ class Api:
         return self.pods
 
     async def pod_problem(self, _workload):
-        return None
+        return self.problem
 
     async def pod_warning(self, _pod):
         return self.warning
@@ -80,6 +82,12 @@ async def left_after_two_rounds(api):
 async def test_the_last_pod_goes_if_the_other_one_waits_for_its_volume(warning, left):
     pods = owned("apps/v1", "ReplicaSet", pod("a", ready=True, claim="data"), pod("b", "w2", claim="data"))
     assert await left_after_two_rounds(Api(pods, warning)) == left
+
+
+async def test_the_last_pod_stays_if_only_the_log_of_the_other_one_speaks_of_a_held_volume():
+    pods = owned("apps/v1", "ReplicaSet", pod("a", ready=True, claim="data"), pod("b", "w2", claim="data"))
+    crash = PodProblem("the pod b keeps crashing (exit code 1): Waiting for detach of the old session")
+    assert await left_after_two_rounds(Api(pods, problem=crash)) == 1
 
 
 @table("names, left", {"it had two pods": ("ab", 1), "it had one": ("a", 0)})

@@ -34,6 +34,8 @@ MAX_CONCURRENT = 8
 """Maximum number of workloads that are read at the same time."""
 ERROR_SECONDS = 10.0
 """Shortest time between two readings of a pod's error, which asks a kubelet for its log."""
+_HELD_VOLUME = ("Multi-Attach error", "Waiting for detach")
+"""With these words, an event says that a pod waits for a volume that another Node has. The second are those of newer versions."""
 
 
 async def record_applications(context: Context, view: ClusterView, host: HostView) -> None:
@@ -149,7 +151,8 @@ class Trouble:
         try:
             problem = await api.pod_problem({**found.manifest, "spec": {"selector": {"matchLabels": labels}}})
             if problem is None and unready and (warning := await api.pod_warning(unready[0])):  # a failed mount, sandbox or probe
-                problem = PodProblem(f"{_state_of(unready)}: {warning}", is_error=False)
+                is_held = any(words in warning for words in _HELD_VOLUME)
+                problem = PodProblem(f"{_state_of(unready)}: {warning}", is_error=False, volume_is_held=is_held)
         except SealError as error:
             log.info("reading the error of %s: %s", ObjectId.of(found.manifest), error.message)
             return

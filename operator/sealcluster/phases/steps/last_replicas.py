@@ -21,8 +21,6 @@ log = logging.getLogger("sealcluster.engine")
 
 SCHEDULER_SECONDS = 15.0
 """Seconds for which a pod must lack a place until that counts. The scheduler tries again up to ten seconds after a Node has changed."""
-_HELD_VOLUME = ("Multi-Attach error", "Waiting for detach")
-"""With these words, Kubernetes says that a pod waits for a volume that another Node has. The second are those of newer versions."""
 
 
 @dataclass
@@ -121,7 +119,7 @@ class CarefulEviction:
                 found = replace(found, wanted=max([found.wanted + found.terminating, *(wanted.get(uid_of(pod), 0) for pod in found.pods)]))
             trouble = before.trouble if before else Trouble(asked_at=elapsed)
             works = self._readiness.test(found, settle, now, elapsed)
-            volume_is_held = any(words in trouble.describe(()) for words in _HELD_VOLUME)
+            volume_is_held = trouble.problem is not None and trouble.problem.volume_is_held
             last = last_replica(found, self.host.name, leaving, works, volume_is_held=volume_is_held)
             if last is not None and key not in self._given_up and not is_accepted(self.view, key, last.pod):
                 self._holds[key] = _Hold(owner, found, last, trouble, before.without_place_since if before and last.lacks_place else None)
