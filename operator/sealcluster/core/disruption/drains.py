@@ -11,11 +11,13 @@ from typing import TYPE_CHECKING
 
 from sealcluster.api.conditions import Reason
 from sealcluster.core.disruption.drain_purpose import Purpose, drained_for
+from sealcluster.core.reuse import reusable
 
 if TYPE_CHECKING:
     from sealcluster.core.cluster_facts import NodeFacts
     from sealcluster.core.host_view import HostView
     from sealcluster.core.observed_cluster import ObservedCluster
+    from sealcluster.core.plan import Failure
 
 AWAIT_REPLICAS = "wait for other replicas"
 AWAIT_PLACE = "wait for a host for other replicas"
@@ -100,9 +102,11 @@ def is_drain_blocked(view: ObservedCluster, host: HostView) -> bool:
     return _cordon_of(view.node(host)) is Cordon.FOREIGN and host.name in hosts_with_blocked_drain(view)
 
 
-def hosts_with_blocked_drain(view: ObservedCluster) -> set[str]:
-    """Return the hosts on which the last round of a drain has left pods."""
-    return {failure.problem.host for failure in view.failures.values() if failure.problem.reason is Reason.DRAIN_BLOCKED}
+@reusable
+def hosts_with_blocked_drain(view: ObservedCluster) -> dict[str, Failure]:
+    """Return the hosts on which the last round of a drain has left pods, each with that failure."""
+    failures = (failure for failure in view.failures.values() if failure.problem.reason is Reason.DRAIN_BLOCKED)
+    return {failure.problem.host: failure for failure in failures if failure.problem.host in view.hosts}
 
 
 def is_stopped_by_replicas(view: ObservedCluster, host: HostView) -> bool:

@@ -83,7 +83,7 @@ class Budget:
             return [{name: wait for name, wait in ahead.items() if view.hosts[name].leaving or not _joins_await_update(view)}]
         if purpose is Purpose.RESTART:  # a host whose drain is blocked still serves, and must not hold up a rotation of leaked keys
             awaited = (each for kind in _awaited_by_restart(view, host) for each in self._absent[kind].items())
-            blocked = hosts_with_blocked_drain(view) - self._absent[Absence.RESTARTING].keys()
+            blocked = hosts_with_blocked_drain(view).keys() - self._absent[Absence.RESTARTING].keys()
             return [{name: wait for name, wait in awaited if name not in blocked}]
         # A drain that has begun always goes on, or two hosts could wait for each other.
         if is_out_of_service(view, host):
