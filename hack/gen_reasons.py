@@ -5,6 +5,7 @@ from pathlib import Path
 
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.reasons.catalog import CATALOGUE, Nature, Scope
+from sealcluster.api.remedies import for_operator
 
 TARGET = Path(__file__).resolve().parent.parent / "docs" / "reasons.md"
 INTRODUCTION = """\
@@ -51,7 +52,7 @@ def section(reason: Reason) -> list[str]:
     entry = CATALOGUE[reason]
     scope = ", one host" if entry.scope is Scope.HOST else ""
     mark = "" if entry.nature is Nature.NORMAL else f"*{NATURES[entry.nature]}{scope}.* "
-    remedy = [f"**Remedy:** {entry.remedy}", ""] if entry.remedy else []
+    remedy = [f"**Remedy:** {for_operator(entry.remedy)}", ""] if entry.remedy else []
     return [f"### {reason.value}", "", mark + entry.cause, "", *remedy]
 
 

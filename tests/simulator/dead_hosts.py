@@ -70,7 +70,9 @@ class PowerChecks:
         sim, now = self._sim, self._sim.model.now()
         told = {problem.host for problem in report.problems if problem.reason is Reason.HOST_NOT_REPAIRED}
         forgotten = {name for name, orders in self._forgotten.items() if orders == len(sim.bmcs.of(name).orders)}
-        told |= forgotten & {problem.host for problem in report.problems if IF_OFF in problem.remedy or "bring it back" in problem.remedy}
+        told |= forgotten & {
+            problem.host for problem in report.problems if IF_OFF in problem.written_remedy or "bring it back" in problem.written_remedy
+        }
         # Nothing can tell that a cut which was given up has happened after all, on a host that may be off for its maintenance.
         told |= {str(host.name) for host in report.view.spec.hosts if host.maintenance and sim.bmcs.of(str(host.name)).delay > OFF_DEADLINE}
         if report.view.deleting:  # a person who has given a host up for good does not expect it to be switched on

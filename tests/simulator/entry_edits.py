@@ -59,5 +59,5 @@ def edit(rng: random.Random, images: list[dict[str, Any]], new: str) -> str:
 def consent(sim: Simulation, rng: random.Random, images: list[dict[str, Any]], problem: Problem) -> None:
     """Give up what the problem names, and set the field that its remedy asks for."""
     add_ons.give_up(sim, problem.message)
-    if asked := re.search(r"set spec\.images\[(\d+)\]\.(\w+) to (.+)", problem.remedy):
+    if asked := re.search(r"set spec\.images\[(\d+)\]\.(\w+) to (.+)", problem.written_remedy):
         images[int(asked[1])][asked[2]] = rng.choice(asked[3].split(" or "))

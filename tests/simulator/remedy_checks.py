@@ -32,12 +32,12 @@ _FLAGS = {
 def refused_remedies(report: Report) -> Iterator[str]:
     """Yield a violation for each remedy of the report whose request would be refused or ignored. It plans only for those that have one."""
     for problem in report.problems:
-        asked = dict(_ANNOTATION.findall(problem.remedy))
+        asked = dict(_ANNOTATION.findall(problem.written_remedy))
         for annotation, flag in _FLAGS.items():
-            if found := flag.search(problem.remedy):  # the command makes each restore a new one
+            if found := flag.search(problem.written_remedy):  # the command makes each restore a new one
                 asked[annotation] = found[1] + ("@now" if annotation == RESTORE_ANNOTATION else "")
         if asked and (why := _refusal(report.view, asked)):
-            yield f"the remedy {problem.remedy!r} would not be accepted: {why}"
+            yield f"the remedy {problem.written_remedy!r} would not be accepted: {why}"
 
 
 def _refusal(view: ClusterView, asked: dict[str, str]) -> str:

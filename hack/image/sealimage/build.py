@@ -68,7 +68,7 @@ def build(output: Path) -> Built:
         try:
             operator = asyncio.run(_write(Path(store), archive))
         except SealError as error:
-            raise LabError(f"{error.message}; {error.remedy}" if error.remedy else error.message) from error
+            raise LabError(error.with_remedy()) from error
     shutil.rmtree(layout, ignore_errors=True)
     with tarfile.open(archive) as packed:
         extract(packed, layout)

@@ -7,6 +7,7 @@ made by `worded` from the terms below. `rules.commands` has the commands that de
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 
 
@@ -20,68 +21,70 @@ class ManagedBy(StrEnum):
     """The operator runs in the cluster, which also holds the records."""
 
 
-class Remedy(str):
-    """A remedy with its data. It is a string, the wording for an operator's users, so that it passes wherever a plain remedy does.
+@dataclass(frozen=True, slots=True)
+class Remedy:
+    """A remedy that is more than one text. `worded` makes a longer one of it, and `written_for` the text. mypy rejects an f-string."""
 
-    An f-string drops the data, so a longer remedy is made with `worded`.
-    """
-
+    for_operator: str
     for_command_line: str
-    is_retried: bool
+    is_retried: bool = False
     """True if it promises that the step is retried, which a command does only while it runs."""
-    annotations: Mapping[str, str] = {}
+    annotations: Mapping[str, str] = field(default_factory=dict, hash=False)
     """Those of the request that it proposes. `status.remedies` withdraws a request that would be refused."""
-    removed: Sequence[str] = ()
+    removed: tuple[str, ...] = ()
     """Hosts that the request takes out of the spec."""
-    otherwise: str = ""
-    """The remedy without the request."""
+    otherwise: str | Remedy | None = None
+    """The remedy without the request; None if it proposes none."""
 
-    def __new__(cls, text: str, for_command_line: str | None = None, is_retried: bool = False) -> Remedy:
-        """Attach the other wording to the text, if there is one."""
-        remedy = super().__new__(cls, text)
-        remedy.for_command_line, remedy.is_retried = str(text) if for_command_line is None else for_command_line, is_retried
-        return remedy
+    def __str__(self) -> str:
+        return self.for_operator
 
 
 def offer(text: str, annotations: Mapping[str, str], otherwise: str, removed: Sequence[str] = ()) -> Remedy:
     """Return a remedy that proposes a request. Every remedy whose request can be refused must be made here."""
-    remedy = Remedy(text)
-    remedy.annotations, remedy.removed, remedy.otherwise = annotations, removed, otherwise
-    return remedy
+    return Remedy(text, text, annotations=annotations, removed=tuple(removed), otherwise=otherwise)
 
 
-def worded(template: str, *parts: str) -> Remedy:
-    """Return the remedy in which each `{}` of the template is one of the parts, in the wording for its reader."""
-    for_command_line = template.format(*map(on_command_line, parts))
-    return Remedy(template.format(*parts), for_command_line, any(map(is_retried, parts)))
+def worded(template: str, *parts: str | Remedy, otherwise: str | Remedy | None = None) -> str | Remedy:
+    """Return the remedy in which each `{}` of the template is one of the parts. `otherwise` replaces it if their request is refused."""
+    return combined(template.format, *parts, otherwise=otherwise)
 
 
-def joined(*parts: str, by: str = "; ") -> Remedy:
+def joined(*parts: str | Remedy, by: str = "; ") -> str | Remedy:
     """Return the remedy that consists of those parts that are not empty."""
-    given = [part for part in parts if part]
-    return worded(by.join("{}" for _ in given), *given)
+    return combined(lambda *texts: by.join(filter(None, texts)), *parts)
 
 
-def on_command_line(remedy: str) -> str:
+def combined(write: Callable[..., str], *parts: str | Remedy, otherwise: str | Remedy | None = None) -> str | Remedy:
+    """Return what `write` makes of the parts, in each wording. It proposes the first of their requests. Plain parts give a plain text."""
+    if all(isinstance(part, str) for part in parts):
+        return write(*parts)
+    whole = Remedy(write(*map(for_operator, parts)), write(*map(on_command_line, parts)), any(map(is_retried, parts)))
+    for part in parts:
+        if isinstance(part, Remedy) and part.otherwise is not None:
+            rest = otherwise or combined(write, *(part.otherwise if each is part else each for each in parts))
+            return replace(whole, annotations=part.annotations, removed=part.removed, otherwise=rest)
+    return whole
+
+
+def for_operator(remedy: str | Remedy) -> str:
+    """Return the wording for the users of an operator."""
+    return remedy.for_operator if isinstance(remedy, Remedy) else remedy
+
+
+def on_command_line(remedy: str | Remedy) -> str:
     """Return the wording for the command line."""
     return remedy.for_command_line if isinstance(remedy, Remedy) else remedy
 
 
-def written_for(manager: ManagedBy, remedy: str) -> str:
+def written_for(manager: ManagedBy, remedy: str | Remedy) -> str:
     """Return the wording for the users of this manager."""
-    return on_command_line(remedy) if manager is ManagedBy.COMMAND_LINE else str(remedy)
+    return on_command_line(remedy) if manager is ManagedBy.COMMAND_LINE else for_operator(remedy)
 
 
-def is_retried(remedy: str) -> bool:
+def is_retried(remedy: str | Remedy) -> bool:
     """Return True if the remedy tells an operator's users that the step is retried."""
     return isinstance(remedy, Remedy) and remedy.is_retried
-
-
-def in_both_wordings(change: Callable[[str], str], remedy: str) -> str:
-    """Return the remedy with the change made to each of its wordings."""
-    if not isinstance(remedy, Remedy):
-        return change(remedy)
-    return Remedy(change(str(remedy)), change(remedy.for_command_line), remedy.is_retried)
 
 
 def retried(text: str) -> Remedy:
@@ -89,9 +92,9 @@ def retried(text: str) -> Remedy:
     return Remedy(text, "", is_retried=True)
 
 
-def with_flag(field: str, flag: str) -> Remedy:
+def with_flag(name: str, flag: str) -> Remedy:
     """Return the term for a field that a flag sets. The field stays in both wordings, for those who apply a manifest."""
-    return Remedy(field, f"{field} ({flag})")
+    return Remedy(name, f"{name} ({flag})")
 
 
 RETRIES = retried(" SealCluster retries.")

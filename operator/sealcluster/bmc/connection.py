@@ -11,6 +11,7 @@ import aiohttp
 from aiohttp.client_proto import ResponseHandler
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import Remedy
 from sealcluster.core.errors import SealError, TerminalError, TransientError
 from sealcluster.core.ports import Bastion
 from sealcluster.core.ports.power import BmcTarget
@@ -24,7 +25,7 @@ _CIPHER_ERRORS = ("HANDSHAKE_FAILURE", "INSUFFICIENT_SECURITY", "DH_KEY_TOO_SMAL
 _TRY_LEGACY = "update its firmware, or set legacyCiphers: true in the host's entry bmc"
 
 
-def failure(target: BmcTarget, cause: str, remedy: str = "", kind: type[SealError] = TransientError) -> SealError:
+def failure(target: BmcTarget, cause: str, remedy: str | Remedy = "", kind: type[SealError] = TransientError) -> SealError:
     """Return the error for something that went wrong with this BMC."""
     message = f"asking the BMC of host {target.host} at {target.address}: {cause}"
     return kind(message, reason=Reason.BMC_UNAVAILABLE, host=target.host, remedy=remedy)

@@ -13,7 +13,7 @@ from typer.exceptions import TyperException
 
 from sealcluster.api import InvalidSealCluster
 from sealcluster.api.conditions import Reason
-from sealcluster.api.remedies import on_command_line
+from sealcluster.api.remedies import Remedy, on_command_line
 from sealcluster.cli import habits, log_files
 from sealcluster.cli.output.terminal import echo
 from sealcluster.core.errors import SealError, TerminalError
@@ -106,7 +106,7 @@ def _internal_error(error: Exception) -> typer.Exit:
     return typer.Exit(INTERNAL)
 
 
-def print_message(text: str, remedy: str = "", output: Sequence[str] = ()) -> None:
+def print_message(text: str, remedy: str | Remedy = "", output: Sequence[str] = ()) -> None:
     """Prints a message to standard error, without secrets. The `output` of a failed step and the remedy follow it."""
     mask = current_mask()
     echo(f"sealcluster: {mask(text)}", err=True)

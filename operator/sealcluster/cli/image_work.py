@@ -206,7 +206,7 @@ class ImageWork:
             if not is_built_in(ref):
                 raise invalid_spec(f"checking {ref}: it is not a built-in image", f"name {forms('or')}")
         findings = self._run("sources", lambda _, build: self._findings(build, refs))
-        document = {"sources": [{**asdict(finding), "remedy": on_command_line(finding.remedy)} for finding in findings]}
+        document = {"sources": [asdict(finding) for finding in findings]}
         present(self.format, output.findings(findings), document)
         raise typer.Exit(errors.BLOCKED if any(finding.problem for finding in findings) else 0)
 
@@ -223,7 +223,7 @@ class ImageWork:
                 findings.append(Finding(source))
             except SealError as error:  # the other sources may still answer
                 refs = [DEFAULT_NETWORK, *(newest_release(name) for name in (*ADD_ONS, OPERATOR))]
-                findings.append(Finding(source, error.message, error.remedy))
+                findings.append(Finding(source, error.message, on_command_line(error.remedy)))
         return findings + await check_sources(build, self.recipe, refs, self.architectures or ARCHITECTURES)
 
     def _save(self, name: str, file: Path, images: Callable[[ImageService, BuildContext], Awaitable[Images]]) -> None:

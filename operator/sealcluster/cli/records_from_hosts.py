@@ -10,6 +10,7 @@ from pathlib import Path
 import typer
 
 from sealcluster.api import RESTORE_ANNOTATION, Host, SealCluster, SealClusterSpec, parse
+from sealcluster.api.remedies import joined
 from sealcluster.api.subnets import without_default_subnets
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context
@@ -273,7 +274,7 @@ def _compare(context: Context, records: Records, found: _Found) -> Report:
     if spec.images and not report.view.images:
         cause = next((failure.problem for failure in report.view.failures.values()), None)
         text = f"comparing the hosts with the images: {cause.message if cause else 'no host answers'}"
-        print_message(text, f"{cause.remedy}; then run the same command again" if cause and cause.remedy else "run the same command again")
+        print_message(text, joined(cause.remedy if cause else "", "run the same command again", by="; then "))
         raise typer.Exit(errors.BLOCKED)
     if differing := [*lost_records.mismatches(report.view), *_other_applications(report)]:
         remedy = (

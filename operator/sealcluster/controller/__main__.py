@@ -24,7 +24,7 @@ def main() -> int:
     try:
         settings = Settings.from_environment()
     except SealError as error:
-        sys.stderr.write(f"{error}; {error.remedy}\n")
+        sys.stderr.write(f"{error.with_remedy()}\n")
         return 2
 
     def make_manager(client: KubeClient) -> Manager:

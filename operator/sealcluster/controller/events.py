@@ -65,7 +65,7 @@ class EventLog:
         """By their subject: another wording (a count, a cause) makes no new event."""
         found: dict[Key, Event] = {}
         for p in (*report.problems, *report.housekeeping_problems):
-            text = f"{p.message}{'; ' + p.remedy if p.remedy else ''}"
+            text = f"{p.message}{'; ' + p.written_remedy if p.remedy else ''}"
             found.setdefault((p.reason, p.phase, p.host or p.message), Event(p.reason, text, warning=True))
         for difference in drift(report.view):
             reason = Reason.DRIFT_FOUND.value

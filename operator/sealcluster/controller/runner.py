@@ -56,7 +56,7 @@ def run_operator(factory: ManagerFactory, settings: Settings) -> int:
     try:
         asyncio.run(_run_until_signal(Operator(factory, settings)))
     except SealError as error:
-        log.error("%s; %s", error, error.remedy)
+        log.error("%s", error.with_remedy())
         return 1
     return 0
 
@@ -77,9 +77,7 @@ async def _wait_for_crd(require: Callable[[KubeClient], Awaitable[None]], client
         try:
             await require(client)
         except SealError as error:
-            log.warning(
-                "waiting for the API server to serve %s.%s: %s", PLURAL, GROUP, "; ".join(filter(None, (error.message, error.remedy)))
-            )
+            log.warning("waiting for the API server to serve %s.%s: %s", PLURAL, GROUP, error.with_remedy())
         else:
             return True
         await first_of(stop.wait(), asyncio.sleep(CRD_POLL))

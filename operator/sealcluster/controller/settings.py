@@ -52,7 +52,7 @@ def _mirror(text: str) -> Mirror:
     try:
         return Mirror.parse([text])
     except TerminalError as error:
-        raise ValueError(f"{error.message.partition(': ')[2]}; {error.remedy}") from error
+        raise ValueError(error.with_remedy().partition(": ")[2]) from error
 
 
 def _namespaced(text: str) -> tuple[str, str] | None:

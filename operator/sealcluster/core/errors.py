@@ -22,6 +22,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import Remedy, for_operator, joined
 
 
 class SealError(Exception):
@@ -41,7 +42,7 @@ class SealError(Exception):
         step: str | None = None,
         exit_code: int | None = None,
         output: str = "",
-        remedy: str = "",
+        remedy: str | Remedy = "",
         unit: str = "",
         unit_log: str = "",
     ) -> None:
@@ -56,6 +57,10 @@ class SealError(Exception):
         self.unit = unit
         self.unit_log = unit_log
 
+    def with_remedy(self) -> str:
+        """Return the message and the remedy as one text, for a log or as a part of another message."""
+        return for_operator(joined(self.message, self.remedy))
+
 
 class TransientError(SealError):
     """Retried with backoff."""
@@ -69,7 +74,7 @@ class JobFailed(TransientError):
     After any other error, even one with an exit code, the job may still be running.
     """
 
-    def for_good(self, message: str, reason: Reason, remedy: str) -> TerminalError:
+    def for_good(self, message: str, reason: Reason, remedy: str | Remedy) -> TerminalError:
         """Return the same failure as one that is not retried."""
         return TerminalError(
             message, reason=reason, host=self.host, step=self.step, exit_code=self.exit_code, output=self.output, remedy=remedy
@@ -108,7 +113,7 @@ class RefusedKey(NamedTuple):
 class HostKeyMismatch(TerminalError):
     """A host showed the key in `refused`, and another one is known."""
 
-    def __init__(self, message: str, refused: RefusedKey, *, host: str, remedy: str = "") -> None:
+    def __init__(self, message: str, refused: RefusedKey, *, host: str, remedy: str | Remedy = "") -> None:
         super().__init__(message, reason=Reason.HOST_KEY_MISMATCH, host=host, remedy=remedy)
         self.refused = refused
 
@@ -129,6 +134,6 @@ class Rewound(Fenced):
     default_reason = Reason.STATE_CONFLICT
 
 
-def invalid_spec(message: str, remedy: str = "") -> TerminalError:
+def invalid_spec(message: str, remedy: str | Remedy = "") -> TerminalError:
     """Return the error for a mistake in a spec or in the options of a command."""
     return TerminalError(message, reason=Reason.INVALID_SPEC, remedy=remedy)

@@ -6,6 +6,7 @@ from dataclasses import KW_ONLY, dataclass, replace
 from enum import Enum, auto
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import Remedy, for_operator
 from sealcluster.core.disruption.drain_purpose import Purpose
 from sealcluster.core.safety.authorisation import Authorisation
 from sealcluster.core.safety.permits import Input, Permit
@@ -174,7 +175,7 @@ class Problem:
     message: str
     host: str = ""
     phase: str = ""
-    remedy: str = ""
+    remedy: str | Remedy = ""
     terminal: bool = True
     """False: the engine retries by itself (the message says when)."""
     cluster: bool = False
@@ -191,6 +192,11 @@ class Problem:
     """Key of the action that has waited for too long, if that is the problem."""
     only_waits: bool = False
     """True if nothing is wrong with `host` itself: it waits for a person, or for something that is on no host."""
+
+    @property
+    def written_remedy(self) -> str:
+        """The remedy of a failed action or of a report's problem, which was written for the cluster's manager already."""
+        return for_operator(self.remedy)
 
 
 @dataclass(frozen=True, slots=True)

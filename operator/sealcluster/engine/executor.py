@@ -28,7 +28,7 @@ from typing import TypeVar
 from weakref import WeakValueDictionary
 
 from sealcluster.api.conditions import Reason
-from sealcluster.api.remedies import retried, worded
+from sealcluster.api.remedies import Remedy, retried, worded
 from sealcluster.core.cluster_facts import NodeFacts
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import Fenced, JobFailed, StateConflict, TerminalError, TransientError
@@ -506,7 +506,7 @@ def decisive_line(log: str) -> str:
 
 def _job_error(host: str, job: Job, result: JobResult, reason: Reason) -> JobFailed:
     """Return the error for a job that has failed. It has `reason`, unless the disk is full or our own script failed."""
-    remedy = ""
+    remedy: str | Remedy = ""
     if result.disk_full:
         cause = "the disk is full"
         reason = Reason.DISK_FULL

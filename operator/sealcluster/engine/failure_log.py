@@ -42,7 +42,7 @@ class FailureLog:
             message=problem.message,
             time=failure.time,
             host=problem.host,
-            remedy=problem.remedy,
+            remedy=problem.written_remedy,
             count=failure.count,
             exit_code=failure.exit_code,
             output=failure.output,

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.reasons.catalog import CATALOGUE, Nature
+from sealcluster.api.remedies import Remedy
 from sealcluster.core.disruption.drains import drain_of
 from sealcluster.core.hosts.service import Service, service_of
 from sealcluster.core.plan import Action, PhasePlan, Problem
@@ -194,7 +195,7 @@ def _host_at_fault(view: ClusterView, action: Action) -> str:
     return "" if is_wanted and awaited.host != action.host else awaited.host
 
 
-def _remedy_for_down_host(view: ClusterView, awaited: str) -> str:
+def _remedy_for_down_host(view: ClusterView, awaited: str) -> str | Remedy:
     """Return how to go on without the awaited host; empty unless that is one of ours, and is down."""
     down = (host for host in view.desired_hosts if host.entry is not None and view.down(host) and not host.set_aside)
     return next((down_host_remedy(view, host) for host in down if host.name == awaited), "")

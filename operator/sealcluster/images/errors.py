@@ -21,6 +21,7 @@
 """
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import Remedy
 from sealcluster.core.errors import TerminalError, TransientError
 
 
@@ -99,7 +100,7 @@ class RegistryUnavailable(TransientError):
 
     default_reason = Reason.IMAGE_PULL_FAILED
 
-    def __init__(self, message: str, *, delay: float | None = None, remedy: str = "") -> None:
+    def __init__(self, message: str, *, delay: float | None = None, remedy: str | Remedy = "") -> None:
         super().__init__(message, remedy=remedy)
         self.delay = delay
 

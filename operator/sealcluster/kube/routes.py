@@ -132,7 +132,7 @@ class RoutingConnector(TunnellingConnector):
             except ConnectionRefusedError as error:
                 raise ServerDown(str(error)) from error
             except SealError as error:
-                raise TunnelFailed(f"{error.message}; {error.remedy}" if error.remedy else error.message) from error
+                raise TunnelFailed(error.with_remedy()) from error
             return await self.handshake(connected, request.server_hostname or request.url.host)
 
         return await route.connect(direct, through_tunnel)

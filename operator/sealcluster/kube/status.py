@@ -7,6 +7,7 @@ import logging
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from typing import Any
 
+from sealcluster.api.remedies import for_operator
 from sealcluster.core.errors import SealError
 from sealcluster.core.ports import Clock
 from sealcluster.kube.client import KubeClient, Object, is_earlier, on_conflict
@@ -99,7 +100,7 @@ class StatusWriter:
                 try:
                     await self._write(status)
                 except SealError as error:
-                    log.warning("%s; retrying in %g s%s", error, RETRY_AFTER, f"; {error.remedy}" if error.remedy else "")
+                    log.warning("%s; retrying in %g s%s", error, RETRY_AFTER, f"; {for_operator(error.remedy)}" if error.remedy else "")
                     return False
                 self._written = pack(status)
                 self._last_write = self._clock.now()

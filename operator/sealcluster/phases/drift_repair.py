@@ -162,9 +162,8 @@ class DriftRepair(Phase):
             pod = host.facts.static_pods.get(name)
             missing = f"{host.name}: the static pod {MANIFESTS}/{name} is {missing_or_damaged(host, name)}"
             if pod is None:
-                text = f"{missing}, and the host has no copies of it"
-                remedy = "restore the file from a backup, or remove the host and add it again"
-                yield Problem(Reason.DRIFT_FOUND, text, host.name, self.name, remedy)
+                way = "restore the file from a backup, or remove the host and add it again"
+                yield Problem(Reason.DRIFT_FOUND, f"{missing}, and the host has no copies of it", host.name, self.name, way)
                 continue
             if left_stopped(host):  # its data may be older than those of other hosts
                 remedy = remedy_for_unknown_restore(view)

@@ -18,6 +18,7 @@ from dataclasses import replace
 
 from sealcluster.api import RESTORE_ANNOTATION
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import Remedy
 from sealcluster.core.errors import StateConflict
 from sealcluster.core.etcd.quorum import etcd_state
 from sealcluster.core.facts import FULL
@@ -217,7 +218,7 @@ def _final_refusal(view: ClusterView) -> tuple[Problem, ...]:
     return (_request_problem(view, f"refused: {why}", remedy),)
 
 
-def _request_problem(view: ClusterView, why: str, remedy: str) -> Problem:
+def _request_problem(view: ClusterView, why: str, remedy: str | Remedy) -> Problem:
     """Return the problem that tells why the requested restore does not begin."""
     text = f"restoring etcd from {view.annotations[RESTORE_ANNOTATION]}: {why}"
     return Problem(Reason.RESTORE_FAILED, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True)

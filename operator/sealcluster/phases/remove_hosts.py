@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 
 from sealcluster.api.conditions import Reason
-from sealcluster.api.remedies import joined
+from sealcluster.api.remedies import Remedy, joined
 from sealcluster.core.digest import digest
 from sealcluster.core.disruption.drain_purpose import Purpose
 from sealcluster.core.disruption.drains import drain_of
@@ -258,7 +258,7 @@ class RemoveHosts(Phase):
             return None
         problem = self._quorum_at_risk(view, host, refusal)
         if len(view.control_plane) == 1:
-            remedy = f"{reboot}, or add a control-plane host: {host.name} then joins again"
+            remedy: str | Remedy = f"{reboot}, or add a control-plane host: {host.name} then joins again"
         else:
             remedy = joined(problem.remedy, f"{host.name} then leaves the cluster and joins it again by itself", by=": ")
         message = f"the Node of {host.name} was deleted, and the host cannot join again: {refusal}"

@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from sealcluster.api import ROTATE_ENCRYPTION_KEY_ANNOTATION
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import Remedy
 from sealcluster.core.host_view import HostView
 from sealcluster.core.plan import Action, ActionType, PhasePlan, Problem, Stops
 from sealcluster.core.requests import with_served
@@ -74,7 +75,7 @@ class ReplaceEncryptionKey(Phase):
             return ()
         return (self._problem(why, remedy_after_refusal(view, ROTATE_ENCRYPTION_KEY_ANNOTATION)),)
 
-    def _problem(self, why: str, remedy: str) -> Problem:
+    def _problem(self, why: str, remedy: str | Remedy) -> Problem:
         """Return the problem that tells why the key is not replaced."""
         text = f"replacing the key that encrypts Secrets: {why}"
         return Problem(Reason.PKI_INVALID, text, phase=self.name, remedy=remedy, cluster=True)

@@ -6,6 +6,7 @@ The member leaves etcd before its data are set aside, because a voter that retur
 from collections.abc import Callable, Iterable, Mapping
 
 from sealcluster.api.conditions import ConditionType, Reason
+from sealcluster.api.remedies import Remedy
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.digest import digest
 from sealcluster.core.disruption.drain_purpose import Purpose, drained_for
@@ -111,7 +112,7 @@ class ReplaceMember(Phase):
         return [host.name for host in view().joined_control_plane]
 
 
-def _reason_it_is_unsafe(view: ClusterView, host: HostView) -> tuple[str, str] | None:
+def _reason_it_is_unsafe(view: ClusterView, host: HostView) -> tuple[str, str | Remedy] | None:
     """Return why etcd cannot do without this member, and the remedy. None if it can."""
     etcd = etcd_state(view)
     others = {each.name for each in etcd.voters or members(view)} - {host.name}

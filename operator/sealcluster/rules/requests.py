@@ -1,6 +1,6 @@
 """Find the requests in annotations that are still open, and refuse them. `core.requests` remembers what was served."""
 
-from sealcluster.api.remedies import offer
+from sealcluster.api.remedies import Remedy, offer
 from sealcluster.core import requests
 from sealcluster.core.plan import Action, ActionType, Stops
 from sealcluster.core.view import ClusterView
@@ -34,7 +34,7 @@ def reason_for_final_refusal(view: ClusterView, annotation: str) -> str | None:
     return refusal.why
 
 
-def remedy_after_refusal(view: ClusterView, annotation: str) -> str:
+def remedy_after_refusal(view: ClusterView, annotation: str) -> Remedy:
     """Return the remedy for a request whose refusal is final."""
     value = requests.unused_value(view.state, annotation, view.annotations.get(annotation, ""))
     command = request_command(view, annotation, value)

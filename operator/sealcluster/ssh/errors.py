@@ -141,7 +141,6 @@ def sudo_refused(host: str, user: str, rc: int, output: str) -> TerminalError:
 def not_started(host: str, user: str, rc: int, output: str, *, with_sudo: bool) -> TerminalError:
     """Return the error for a host that accepted the login, but printed `output` instead of running our script."""
     message = f"logging in to host {host} as {user}: the host answers: {output}"
-    remedy: str
     if match := _OTHER_USER.search(output):  # a cloud image accepts the key, but only prints which user to take
         wanted = "the image's default user" if match[1] == "NONE" else match[1]  # cloud-init's word if it knows none
         remedy = worded("log in as {} ({})", wanted, SSH_USER)

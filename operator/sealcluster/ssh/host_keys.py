@@ -32,6 +32,7 @@ _CERTIFICATES = tuple(
 )
 _COMPARE = "this may be a man-in-the-middle attack, so compare the fingerprint on the host's console"
 _ADD_TO_FILES = "your ssh does not trust it either: compare it with `ssh-keygen -lf` on the host, then add it to your known_hosts"
+_ADD_TO_SECRET = "compare the fingerprint with `ssh-keygen -lf` on the host, then put its key into the {} or allow TrustOnFirstUse"
 _PASS_KEY = "if it is right, pass the key with --known-hosts FILE"
 NO_FILES = UserKnownHosts()
 """For the operator, which has no user."""
@@ -208,11 +209,7 @@ def unknown_key(host: str, presented: str, remedy: str = "") -> TerminalError:
         f"checking the host key of {host}: {presented} is not known",
         reason=Reason.HOST_KEY_UNKNOWN,
         host=host,
-        remedy=remedy
-        or worded(
-            "compare the fingerprint with `ssh-keygen -lf` on the host, then put its key into the {} or allow TrustOnFirstUse",
-            KNOWN_HOSTS_SECRET,
-        ),
+        remedy=remedy or worded(_ADD_TO_SECRET, KNOWN_HOSTS_SECRET),
     )
 
 

@@ -310,7 +310,7 @@ def _problem(problem: Problem, step: str, time: float) -> FailureStatus:
         step=shorten(step, SHORT),
         reason=str(reason),
         message=shorten(problem.message, 2048),
-        remedy=shorten(problem.remedy, 1024) or None,
+        remedy=shorten(problem.written_remedy, 1024) or None,
         time=timestamp(moment(time)),
     )
 

@@ -8,7 +8,7 @@ from enum import StrEnum
 from sealcluster.api import CATALOGUE, HostState, SealClusterStatus
 from sealcluster.api.conditions import ConditionType, Reason
 from sealcluster.api.hosts import Host
-from sealcluster.api.remedies import ManagedBy, is_retried, written_for
+from sealcluster.api.remedies import ManagedBy, Remedy, is_retried, written_for
 from sealcluster.api.status import Condition, ConditionStatus, HostStatus, PlanStep
 from sealcluster.core.conditions import ConditionValue
 from sealcluster.core.records.presence import Presence
@@ -112,7 +112,7 @@ class Audience:
     resume: str = ""
     """The command that somebody must run before anything is retried; empty while a command or an operator is at work."""
 
-    def remedy(self, reason: str | None, given: str | None = None) -> str:
+    def remedy(self, reason: str | None, given: str | Remedy | None = None) -> str:
         """Return the given remedy, or else that of the reason. A reason that only a newer operator knows has none."""
         general = CATALOGUE[Reason(reason)].remedy if reason in set(Reason) else ""
         text = written_for(self.manager, given or general)

@@ -72,7 +72,7 @@ def detailed_conditions(
         first = min(found, key=lambda p: not p.terminal)
         more = f" (and {len(found) - 1} more)" if len(found) > 1 else ""
         bad = ConditionValue.true if kind is C.DRIFTED else ConditionValue.false  # the only condition that is good when False
-        details[kind] = bad(first.reason, f"{first.message}{more}; {first.remedy}")
+        details[kind] = bad(first.reason, f"{first.message}{more}; {first.written_remedy}")
     return details
 
 
@@ -166,7 +166,7 @@ def _etcd(view: ClusterView) -> ConditionValue:
     """Judges etcd by its alarms, its list of members and their health, in this order."""
     # A command looks only once, so it never sees a host stay away for longer than a reboot.
     if not view.by_operator and not view.restoring and (lost := lost_quorum_problems(view, patience=0.0)):
-        return ConditionValue.false(Reason.ETCD_UNHEALTHY, f"{lost[0].message}; {with_remedy(view, lost[0]).remedy}")
+        return ConditionValue.false(Reason.ETCD_UNHEALTHY, f"{lost[0].message}; {with_remedy(view, lost[0]).written_remedy}")
     if all(h.facts is None for h in view.control_plane):
         return ConditionValue.unknown(message="no control-plane host can be observed")
     if alarms(view, NOSPACE):

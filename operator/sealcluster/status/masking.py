@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from sealcluster.api.remedies import combined
 from sealcluster.core.plan import Action, PhasePlan, Problem
 from sealcluster.core.safety.masking import SecretMask
 
@@ -33,4 +34,4 @@ def masked_action(action: Action, mask: SecretMask) -> Action:
 
 def masked_problems(problems: Sequence[Problem], mask: SecretMask) -> tuple[Problem, ...]:
     """Return the problems with no secret in their messages and remedies."""
-    return tuple(replace(problem, message=mask(problem.message), remedy=mask(problem.remedy)) for problem in problems)
+    return tuple(replace(problem, message=mask(problem.message), remedy=combined(mask, problem.remedy)) for problem in problems)

@@ -6,7 +6,7 @@ import json
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from sealcluster.api.remedies import written_for
+from sealcluster.api.remedies import for_operator, written_for
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.preflight.checks import Check, preflight
 from sealcluster.status.conditions import shorten
@@ -53,7 +53,7 @@ def all_checks(view: ClusterView) -> list[Check]:
 def _masked(view: ClusterView, check: Check) -> Check:
     """Returns the check without secrets. Only one that has failed quotes what a program has said."""
     if check.ok:
-        return check
+        return check._replace(remedy=for_operator(check.remedy)) if check.remedy else check
     remedy = written_for(view.managed_by, check.remedy)
     return check._replace(message=view.mask(check.message), value=view.mask(check.value), remedy=view.mask(remedy))
 

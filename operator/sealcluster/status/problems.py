@@ -40,7 +40,7 @@ def _with_wait_of_retry(view: ClusterView, problem: Problem, wait: Wait | None) 
     """Return the problem of a failed action. If it asks for a person while its retry waits, the remedy begins with that wait."""
     if wait is None or not problem.terminal:
         return problem
-    return replace(problem, remedy=f"the next attempt waits for {wait}; {with_remedy(view, problem).remedy}")
+    return replace(problem, remedy=f"the next attempt waits for {wait}; {with_remedy(view, problem).written_remedy}")
 
 
 def waits_of_retries(view: ClusterView, plans: Mapping[str, PhasePlan]) -> dict[str, Wait]:
@@ -72,7 +72,7 @@ def with_end_of_pause(view: ClusterView, problem: Problem) -> Problem:
     if not view.spec.paused:
         return problem
     first = "the cluster is paused, so set spec.paused to false before any command or edit that follows"
-    return replace(problem, remedy=f"{first}; {problem.remedy}")
+    return replace(problem, remedy=f"{first}; {problem.written_remedy}")
 
 
 def is_only_down(view: ClusterView, problem: Problem) -> bool:
@@ -97,5 +97,5 @@ def first_blocker(problems: tuple[Problem, ...]) -> Cause | None:
         return None
     terminal.sort(key=lambda p: (CATALOGUE[p.reason].nature is Nature.AWAITED, not p.cluster))
     more = f" (and {len(terminal) - 1} more)" if len(terminal) > 1 else ""
-    remedy = f"; {terminal[0].remedy}" if terminal[0].remedy else ""
+    remedy = f"; {terminal[0].written_remedy}" if terminal[0].remedy else ""
     return Cause(terminal[0].reason, f"{terminal[0].message}{more}{remedy}")

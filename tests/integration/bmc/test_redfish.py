@@ -125,7 +125,7 @@ async def fails(call, kind, text):
     error = caught.value
     assert (type(error), error.reason, error.host) == (kind, Reason.BMC_UNAVAILABLE, "m1"), error
     assert text in error.message
-    told = "".join(traceback.format_exception(error)) + error.remedy
+    told = "".join(traceback.format_exception(error)) + str(error.remedy)
     assert PASSWORD not in told
     assert LOGIN not in told
     return error
@@ -166,7 +166,7 @@ async def test_no_request_is_sent_before_the_certificate_is_accepted(bmcs, fake,
 @pytest.mark.parametrize("bastion", ["AllowTcpForwarding no"], indirect=True)
 async def test_a_jump_host_that_does_not_forward_is_not_bypassed(bmcs, fake, bastion):
     error = await fails(bmcs.systems(replace(fake.target, bastion=bastion)), TransientError, "does not forward")
-    assert "AllowTcpForwarding" in error.remedy
+    assert "AllowTcpForwarding" in str(error.remedy)
     assert fake.requests == []
 
 

@@ -239,7 +239,7 @@ def test_a_read_only_directory_is_mounted_writable(host):
 def test_freeing_the_space_that_is_named_is_enough(host):
     host.run("mkdir /var/lib/kubelet; mount -t tmpfs -o size=20m tmpfs /var/lib/kubelet; fallocate -l 20M /var/lib/kubelet/filler")
     check = failed(host)["disk-kubelet"]
-    folder = part("disk space below ([^,]*)", check.remedy)
+    folder = part("disk space below ([^,]*)", str(check.remedy))
     host.run(f"truncate -s -{part('([0-9]+) needed', check.message)}M {folder}/filler")
     assert "disk-kubelet" not in failed(host)
 
@@ -294,7 +294,7 @@ def test_drop_ins_that_start_a_missing_program_are_removed_and_the_others_stay(h
 def test_deleting_files_frees_the_inodes(host):
     host.run("mkdir /var/lib/kubelet; mount -t tmpfs -o nr_inodes=100 tmpfs /var/lib/kubelet; cd /var/lib/kubelet; touch $(seq 97)")
     check = failed(host)["inodes"]
-    assert "delete files on that file system" in check.remedy
+    assert "delete files on that file system" in str(check.remedy)
     host.run(f"cd /var/lib/kubelet; rm $(seq {int(check.limit) - int(check.value)})")
     assert "inodes" not in failed(host)
 
@@ -404,7 +404,7 @@ def test_an_unprivileged_container_passes_with_the_settings_that_are_named(host)
     host.run("echo lxc >/run/systemd/container")
     found = failed(host)
     assert "/dev/kmsg" in found["container-kubelet"].message
-    remedies = (found[name].remedy for name in ("container-kubelet", "container-conntrack"))
+    remedies = (str(found[name].remedy) for name in ("container-kubelet", "container-conntrack"))
     settings = {part(r"spec\.kubeadm\.(\w+)", remedy): yaml.safe_load(part("set (.*) in spec", remedy)) for remedy in remedies}
     assert "container-kubelet" not in failed(host, kubeadm=settings)
     assert "container-conntrack" not in failed(host, kubeadm=settings)

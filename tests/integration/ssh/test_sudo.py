@@ -111,4 +111,4 @@ async def test_a_cloud_image_that_wants_another_user_is_understood(server, pool,
     server.forced = f"""echo 'Please login as the user "{wanted}" rather than the user "{user}".'; exit 142"""
     with pytest.raises(TerminalError) as caught:
         await say(pool.connection(target(server, Credentials(user=user, private_key=PRIVATE))))
-    assert (caught.value.reason, caught.value.remedy) == ("AuthenticationFailed", f"log in as {advice} (spec.ssh.user)")
+    assert (caught.value.reason, str(caught.value.remedy)) == ("AuthenticationFailed", f"log in as {advice} (spec.ssh.user)")

@@ -101,7 +101,7 @@ async def test_a_root_shell_that_never_starts_is_named_with_the_words_of_the_hos
     async with pool_with(login_timeout=4) as pool:
         with pytest.raises(HostAnswers, match="no root shell started within 4 s; the host says: unable to resolve host") as caught:
             await say(pool.connection(target(server, OPS)))
-    assert "sudo" in caught.value.remedy
+    assert "sudo" in str(caught.value.remedy)
 
 
 async def test_a_server_that_asks_for_no_authentication_is_used_only_with_the_right_host_key(server, pool, monkeypatch):

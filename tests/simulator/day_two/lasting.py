@@ -43,7 +43,7 @@ def names_host(name: str) -> Sign:
     """Return the sign of a problem that concerns this host, or of a cluster that stands still and mentions it as the cause."""
 
     def shows(report: Report) -> bool:
-        if any(name == each.host or mentions(f"{each.message} {each.remedy}", name) for each in report.problems):
+        if any(name == each.host or mentions(f"{each.message} {each.written_remedy}", name) for each in report.problems):
             return True
         return not (report.ready or report.running) and mentions(report.conditions[ConditionType.READY].message, name)
 

@@ -25,7 +25,7 @@ def test_a_reason_explains_cause_and_remedy(reason: Reason) -> None:
     assert re.fullmatch(r"[A-Z][A-Za-z]+", reason.value)
     assert entry.cause.endswith(".")
     if entry.nature is not Nature.NORMAL:
-        assert entry.remedy.endswith("."), "every problem has a remedy"
+        assert str(entry.remedy).endswith("."), "every problem has a remedy"
 
 
 def test_reasons_that_a_retry_cannot_fix_are_terminal() -> None:

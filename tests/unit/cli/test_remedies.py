@@ -49,21 +49,31 @@ def test_a_remedy_keeps_both_wordings_through_nesting_copies_and_the_mask():
     mask.learn(["hunter2hunter2"])
     remedy = worded("{}, or {}.{}", worded("choose another {}", POD_SUBNET), "ask {hunter2hunter2}", RETRIES)
     masked = copy.deepcopy(mask.error(SealError("it failed", remedy=remedy)).remedy)
-    assert re.fullmatch(r"choose another spec.network.podSubnet, or ask \{\S+\}\. SealCluster retries\.", masked)
+    assert re.fullmatch(r"choose another spec.network.podSubnet, or ask \{\S+\}\. SealCluster retries\.", masked.for_operator)
     assert re.fullmatch(r"choose another spec.network.podSubnet \(run --pod-subnet\), or ask \{\S+\}\.", on_command_line(masked))
-    assert (is_retried(masked), "hunter2" in masked + on_command_line(masked)) == (True, False)
+    assert (is_retried(masked), "hunter2" in repr(masked)) == (True, False)
 
 
 def test_a_joined_remedy_keeps_both_wordings_and_skips_empty_parts():
     remedy = remedies.joined("", remedies.RETRY, "wait {here}", by="; or ")
-    assert (remedy, on_command_line(remedy)) == (f"{remedies.RETRY}; or wait {{here}}", "run `sealcluster retry`; or wait {here}")
+    assert remedy == Remedy(f"{remedies.RETRY.for_operator}; or wait {{here}}", "run `sealcluster retry`; or wait {here}")
+
+
+def test_a_longer_remedy_keeps_the_request_and_what_helps_without_it():
+    offered = remedies.offer("restore it", {"restore": "m1/7"}, "repair it", ["m2"])
+    remedy = remedies.joined(worded("{}, or {}", remedies.RETRY, offered), "then wait")
+    masked = SecretMask().error(SealError("it failed", remedy=remedy)).remedy
+    assert (masked.annotations, masked.removed) == ({"restore": "m1/7"}, ("m2",))
+    assert on_command_line(masked) == "run `sealcluster retry`, or restore it; then wait"
+    assert on_command_line(masked.otherwise) == "run `sealcluster retry`, or repair it; then wait"
+    assert worded("if it is lost, {}", offered, otherwise="bring it back").otherwise == "bring it back"
 
 
 def test_every_field_and_flag_of_the_terms_exists():
     for term in (term for term in vars(remedies).values() if isinstance(term, Remedy)):
         assert set(re.findall(r"--[-a-z]+", term.for_command_line)) <= options_of("run")
         model = SealClusterSpec
-        for name in term.split(".")[1:] if term.startswith("spec.") else ():
+        for name in term.for_operator.split(".")[1:] if term.for_operator.startswith("spec.") else ():
             (model,) = [info.annotation for info in model.model_fields.values() if info.alias == name]
 
 
@@ -100,7 +110,7 @@ def test_a_self_managed_cluster_is_taken_back_for_a_restore():
 
 def test_the_remedy_for_a_dead_host_names_commands_of_the_command_line():
     seen = seen_by(ManagedBy.COMMAND_LINE)
-    assert down_host_remedy(seen, seen.hosts["m2"]) == (
+    assert str(down_host_remedy(seen, seen.hosts["m2"])) == (
         "bring m2 back or, if it is lost for good, remove it from spec.hosts: sealcluster status c -o yaml > c.yaml, delete m2 in that file, "
         "then sealcluster apply -f c.yaml --acknowledge-lost m2=id-m2"
     )

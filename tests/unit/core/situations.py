@@ -10,7 +10,7 @@ from functools import cache, reduce
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, SealClusterSpec
 from sealcluster.api.conditions import Reason
-from sealcluster.api.remedies import ManagedBy
+from sealcluster.api.remedies import ManagedBy, Remedy
 from sealcluster.core.cluster_facts import ClusterFacts
 from sealcluster.core.etcd.data_identity import DataLoss
 from sealcluster.core.facts import JobFacts, JournalEntry, ObservedMember, Snapshot
@@ -32,7 +32,7 @@ KEYS = PKI(("ca", "key"), ("etcd", "key"), ("proxy", "key"), ("sa", "key"))
 
 
 class Says:
-    """Equals any text or wait that has all these parts, so that a row need not repeat a long message."""
+    """Equals any text, wait or remedy that has all these parts, so that a row need not repeat a long message."""
 
     __hash__ = None
 
@@ -40,7 +40,7 @@ class Says:
         self.parts = parts
 
     def __eq__(self, text):
-        return isinstance(text, str | Wait) and all(part in str(text) for part in self.parts)
+        return isinstance(text, str | Wait | Remedy) and all(part in str(text) for part in self.parts)
 
     def __repr__(self):
         return f"Says{self.parts}"

@@ -181,7 +181,7 @@ async def test_a_server_that_answers_is_not_called_unreachable(tmp_path, status,
     async with Repository(member=status) as repository:
         with pytest.raises(RegistryUnavailable, match=f"status {status}") as raised:
             await download(tmp_path, repository.url)
-    assert remedy in raised.value.remedy
+    assert remedy in str(raised.value.remedy)
 
 
 @pytest.mark.parametrize(
@@ -198,7 +198,7 @@ async def test_the_refusal_of_a_proxy_is_named_without_its_password(tmp_path, an
         address = f"127.0.0.1:{proxy.sockets[0].getsockname()[1]}"
         with pytest.raises(RegistryUnavailable, match=cause) as raised:
             await download(tmp_path, f"https://{address}", proxy=f"http://staff:canary@{address}")
-    assert "canary" not in raised.value.message + raised.value.remedy
+    assert "canary" not in raised.value.message + str(raised.value.remedy)
 
 
 @pytest.mark.parametrize(

@@ -167,7 +167,7 @@ async def test_plain_http_needs_permission(registry: Registry, settings: ImageSe
     service = ImageService(replace(settings, plain_http=frozenset(), attempts=1))
     with pytest.raises(RegistryUnavailable, match="TLS handshake with") as caught:
         await service.resolve("k", registry.add([rootfs()]), "amd64", AUTH)
-    assert "plain HTTP" in caught.value.remedy
+    assert "plain HTTP" in str(caught.value.remedy)
     await service.close()
 
 

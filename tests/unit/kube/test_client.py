@@ -77,7 +77,7 @@ async def test_a_denial_by_an_admission_policy_is_not_blamed_on_a_role(api, clie
     api.will(refusal(403, "Forbidden", "secrets \"a\" is forbidden: ValidatingAdmissionPolicy 'owner' with binding 'owner' denied request"))
     with pytest.raises(Refused) as raised:
         await client.create(SECRETS, dict(SECRET), "ns")
-    assert raised.value.remedy.startswith("let the policy")
+    assert str(raised.value.remedy).startswith("let the policy")
 
 
 async def test_a_server_that_has_just_restarted_may_forbid_what_it_allows_later(api, client, monkeypatch) -> None:
@@ -85,7 +85,7 @@ async def test_a_server_that_has_just_restarted_may_forbid_what_it_allows_later(
     assert await client.create(SECRETS, dict(SECRET), "ns") == {"kind": "Secret"}
     with pytest.raises(Unavailable, match=r"cannot get resource .* may not have read its roles yet") as raised:
         await client.get(SECRETS, "a", "ns")
-    assert "grant this verb" in raised.value.remedy
+    assert "grant this verb" in str(raised.value.remedy)
     monkeypatch.setattr(transport, "STARTING_SECONDS", 0.0)
     with pytest.raises(Refused, match="is forbidden"):
         await client.get(SECRETS, "a", "ns")
@@ -187,7 +187,7 @@ async def test_no_error_quotes_token_or_content(api: ScriptedAPI, client: KubeCl
     try:
         await client.create(SECRETS, dict(SECRET), "ns")
     except SealError as error:
-        text = repr(error) + str(error) + error.remedy
+        text = repr(error) + str(error) + str(error.remedy)
         assert "s3cret" not in text
         assert "aHVudGVyMg" not in text
 

@@ -34,7 +34,7 @@ def test_it_names_both_hosts_and_the_commands():
     assert problem.message.startswith(
         "m4 cannot join the control plane while m1 is down: waiting for more healthy etcd members: 2 of 3 are healthy"
     )
-    assert f"kubectl annotate sealcluster c {ACKNOWLEDGE_LOST_ANNOTATION}=m1=id-m1 -n ns --overwrite" in problem.remedy
+    assert f"kubectl annotate sealcluster c {ACKNOWLEDGE_LOST_ANNOTATION}=m1=id-m1 -n ns --overwrite" in str(problem.remedy)
 
 
 def test_a_join_of_another_host_is_no_reason_to_give_one_up():
@@ -43,7 +43,7 @@ def test_a_join_of_another_host_is_no_reason_to_give_one_up():
 
 def test_the_command_has_no_text_of_an_annotation_that_names_no_lost_machine():
     seen = replace(model(), annotations={ACKNOWLEDGE_LOST_ANNOTATION: "m2=$(reboot), m3=id-m3"})
-    assert f"{ACKNOWLEDGE_LOST_ANNOTATION}=m1=id-m1,m3=id-m3 -n" in told(seen)[0].remedy
+    assert f"{ACKNOWLEDGE_LOST_ANNOTATION}=m1=id-m1,m3=id-m3 -n" in str(told(seen)[0].remedy)
 
 
 POWER_CYCLE = {"m2": {"spec": {"maintenance": False}, "outage": Outage(Cause.CYCLE, OutageStep.BOOT, drains=True)}}

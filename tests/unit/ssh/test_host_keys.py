@@ -105,7 +105,7 @@ def test_an_unknown_key_is_named_with_its_fingerprint():
     error = Trust.of(HostKeyPolicy(), "h1", "10.0.0.1", 22).refusal("h1", A)
     assert error.reason == "HostKeyUnknown"
     assert A.get_fingerprint() in str(error)
-    assert "ssh-keygen" in error.remedy
+    assert "ssh-keygen" in str(error.remedy)
 
 
 def test_the_type_of_the_known_key_is_requested_first():

@@ -76,7 +76,7 @@ def test_terminal_problems_come_before_transient_ones():
 
 def test_a_problem_without_a_remedy_gets_the_one_of_its_reason():
     (problem,) = report(Problem(Reason.SUDO_FAILED, "becoming root on host w1: no", "w1", "connect")).problems
-    assert problem.remedy == CATALOGUE[Reason.SUDO_FAILED].remedy
+    assert problem.remedy == CATALOGUE[Reason.SUDO_FAILED].remedy.for_operator
 
 
 def test_a_host_shows_its_first_problem_or_its_first_action():

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from sealcluster.api.conditions import ConditionType as C
+from sealcluster.api.remedies import Remedy
 
 
 class Nature(StrEnum):
@@ -48,7 +49,7 @@ class Entry:
     cause: str
     """What happened, for readers who see the reason for the first time."""
 
-    remedy: str
+    remedy: str | Remedy
     """What to do. Empty if there is nothing to do."""
 
 
@@ -57,17 +58,17 @@ def normal(condition: C, cause: str, remedy: str = "") -> Entry:
     return Entry(condition, Nature.NORMAL, Scope.CLUSTER, cause, remedy)
 
 
-def for_cluster(condition: C, nature: Nature, cause: str, remedy: str) -> Entry:
+def for_cluster(condition: C, nature: Nature, cause: str, remedy: str | Remedy) -> Entry:
     """Returns the entry of a problem of the whole cluster."""
     return Entry(condition, nature, Scope.CLUSTER, cause, remedy)
 
 
-def housekeeping(cause: str, remedy: str) -> Entry:
+def housekeeping(cause: str, remedy: str | Remedy) -> Entry:
     """Returns the entry of a problem that changes no condition, because the cluster matches its spec."""
     return Entry(None, Nature.TRANSIENT, Scope.CLUSTER, cause, remedy)
 
 
-def for_host(condition: C, nature: Nature, cause: str, remedy: str) -> Entry:
+def for_host(condition: C, nature: Nature, cause: str, remedy: str | Remedy) -> Entry:
     """Returns the entry of a problem of one host."""
     return Entry(condition, nature, Scope.HOST, cause, remedy)
 

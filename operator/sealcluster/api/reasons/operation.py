@@ -5,13 +5,7 @@ from collections.abc import Mapping
 from sealcluster.api.conditions import ConditionType as C
 from sealcluster.api.conditions import Reason
 from sealcluster.api.reasons.entry import DEGRADED, TERMINAL, TRANSIENT, Entry, for_cluster, for_host, housekeeping
-from sealcluster.api.remedies import (
-    IN_LAST_FAILURE,
-    KEEPS_RETRYING,
-    RETRIES,
-    retried,
-    worded,
-)
+from sealcluster.api.remedies import IN_LAST_FAILURE, KEEPS_RETRYING, RETRIES, retried, worded
 
 OPERATION: Mapping[Reason, Entry] = {
     Reason.DISTRIBUTION_FAILED: for_host(

@@ -87,7 +87,7 @@ def _read(context: Context, manager: Manager, hosts: list[Host]) -> list[Reading
                     async with slots:
                         systems = await bmcs.systems(await bmc_target(desired, texts, host, FirstHostKeys(lambda: state)))
                 except SealError as error:
-                    return Reading(host.name, host.bmc.place, "Unknown", "; ".join(filter(None, (error.message, error.remedy))))
+                    return Reading(host.name, host.bmc.place, "Unknown", error.with_remedy())
                 return Reading(host.name, host.bmc.place, *reading_of(state.bmcs.get(host.name), host.bmc.place, systems))
 
             return await asyncio.gather(*map(read, hosts))

@@ -28,7 +28,7 @@ def version_errors(spec: SealClusterSpec, only: Container[str] | None = None) ->
                 if is_built_in_root(ref):
                     kubernetes_minor(ref.partition(":")[2])
             except TerminalError as error:
-                yield FieldError(f"spec.images[{index}].{field}", "; ".join(filter(None, (error.message, error.remedy))))
+                yield FieldError(f"spec.images[{index}].{field}", error.with_remedy())
 
 
 def unsupported_add_ons(spec: SealClusterSpec) -> Iterator[str]:

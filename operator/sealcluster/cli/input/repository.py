@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 
 from sealcluster.api import InvalidSealCluster, SealCluster, parse
 from sealcluster.api.cluster import GROUP, KIND
+from sealcluster.api.remedies import on_command_line
 from sealcluster.cli.errors import INVALID, exit_code, print_message
 from sealcluster.cli.input.manifests import KINDS, Manifests, add_referenced, usable, warn_of_empty_keys, warn_of_values, wrong_kind
 from sealcluster.cli.input.text_files import contains, display_name, is_file, parse_documents, read
@@ -91,7 +92,7 @@ class Repository:
         except InvalidSealCluster as error:
             self.errors += [Problem(display_name(path), cluster, each.field, each.message) for each in error.errors]
         except SealError as error:
-            self.errors.append(Problem(display_name(path), cluster, "", error.message, error.remedy, exit_code(error)))
+            self.errors.append(Problem(display_name(path), cluster, "", error.message, on_command_line(error.remedy), exit_code(error)))
 
     def label(self, file: str, cluster: str) -> str:
         """Returns the beginning of a message about a cluster."""

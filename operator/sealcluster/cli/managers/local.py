@@ -13,6 +13,7 @@ from sealcluster.api import (
     SealCluster,
     SealClusterStatus,
 )
+from sealcluster.api.remedies import on_command_line
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.hosts.job_logs import INTERVAL, follow_job_logs, show_job_logs
@@ -235,7 +236,7 @@ class LocalManager(Manager):
 def _look(report: Report) -> Look:
     silent = [(f"{h.name} cannot be reached: {h.error.message}", h.error.remedy) for h in report.view.control_plane if h.error is not None]
     problems = [*((problem.message, problem.remedy) for problem in report.housekeeping_problems), *silent]
-    return Look(status_of(report, SealClusterStatus()), report, problems)
+    return Look(status_of(report, SealClusterStatus()), report, [(message, on_command_line(remedy)) for message, remedy in problems])
 
 
 def _has_snapshots(report: Report) -> bool:

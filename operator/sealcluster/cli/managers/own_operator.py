@@ -11,6 +11,7 @@ import typer
 
 from sealcluster.api import RETIRE_AUTHORITIES_ANNOTATION, SNAPSHOT_ANNOTATION, SealCluster, SealClusterSpec
 from sealcluster.api.built_in import OPERATOR
+from sealcluster.api.remedies import on_command_line
 from sealcluster.cli.context import Context
 from sealcluster.cli.errors import print_message
 from sealcluster.cli.input.own_operator import refuse_other_version
@@ -136,7 +137,7 @@ class OwnOperator(LocalManager):
         try:
             seen = status_of(self._keep_backup("snapshots"), status)
         except SealError as error:
-            return Look(status, problems=[*problems, (error.message, error.remedy)])
+            return Look(status, problems=[*problems, (error.message, on_command_line(error.remedy))])
         return Look(status.model_copy(update={"backup_copies": seen.backup_copies, "warnings": seen.warnings}), problems=problems)
 
     def _ask(self, wish: Wish, wait: WaitOptions) -> int:

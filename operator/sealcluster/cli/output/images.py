@@ -9,7 +9,6 @@ from dataclasses import asdict
 from typing import Any
 
 from sealcluster.api.built_in import OPERATOR
-from sealcluster.api.remedies import on_command_line
 from sealcluster.cli.output.columns import columns, table
 from sealcluster.core.images.builtin import inputs_of, recipe_of
 from sealcluster.core.images.resolved import ImageInfo
@@ -68,7 +67,7 @@ def findings(results: Sequence[Finding]) -> list[str]:
     for result in results:
         found += [f"FAILED  {result.source}", f"        {result.problem}"] if result.problem else [f"ok      {result.source}"]
     found.append(f"{sum(not result.problem for result in results)} of {len(results)} sources are fine")
-    return [*found, *dict.fromkeys(f"remedy: {on_command_line(result.remedy)}" for result in results if result.remedy)]
+    return [*found, *dict.fromkeys(f"remedy: {result.remedy}" for result in results if result.remedy)]
 
 
 def install_commands(chart: RegistryReference, helm_options: Sequence[str], *, helm_login: bool, pull_secret: bool) -> list[str]:

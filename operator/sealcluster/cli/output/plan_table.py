@@ -49,7 +49,7 @@ def document(report: Report) -> dict[str, Any]:
                 "host": problem.host or None,
                 "reason": problem.reason,
                 "message": problem.message,
-                "remedy": problem.remedy or None,
+                "remedy": problem.written_remedy or None,
                 "needsPerson": problem.terminal,
                 "concernsCluster": problem.cluster,
             }
@@ -113,7 +113,7 @@ def _step(action: Action) -> list[str]:
 
 
 def _problem(problem: Problem) -> list[str]:
-    remedy = [f"    remedy: {problem.remedy}"] if problem.remedy else []
+    remedy = [f"    remedy: {problem.written_remedy}"] if problem.remedy else []
     return [f"  {'!' if problem.terminal else '~'} {problem.reason}: {problem.message}", *remedy]
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from sealcluster.api.remedies import on_command_line
 from sealcluster.cli.output.columns import table
 from sealcluster.rules.preflight.checks import CLUSTER, Check
 
@@ -18,7 +19,7 @@ def lines(results: list[Check]) -> list[str]:
     for check in failed:
         found.append(f"{_result(check)}: {f'{check.host}: ' if check.host and check.scope != CLUSTER else ''}{check.message}")
         if check.remedy:
-            found.append(f"  remedy: {check.remedy}")
+            found.append(f"  remedy: {on_command_line(check.remedy)}")
     return [*found, "", _summary(results)]
 
 

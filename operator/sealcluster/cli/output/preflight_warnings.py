@@ -32,10 +32,10 @@ class PreflightWarnings:
             warns = not check.ok and not check.blocks
             if warns and (check.host, check.id) not in self._shown:
                 self._shown.add((check.host, check.id))
-                alike.setdefault((check.message, check.remedy), []).append(check)
+                alike.setdefault((check.message, on_command_line(check.remedy)), []).append(check)
         lines = []
         for (message, remedy), checks in alike.items():
-            lines += [f"warning: {_hosts(checks)}{message}", f"  remedy: {on_command_line(remedy)}"]
+            lines += [f"warning: {_hosts(checks)}{message}", f"  remedy: {remedy}"]
         return lines
 
 

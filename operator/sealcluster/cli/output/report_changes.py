@@ -100,7 +100,7 @@ class ReportChanges:
             text = f"{problem.reason}: {problem.message}"
             current.add(text)
             if text not in self._problems and text not in self._exclusions:
-                found += _problem(text, problem.remedy, last_output(report, problem, OUTPUT_LINES), is_terminal=problem.terminal)
+                found += _problem(text, problem.written_remedy, last_output(report, problem, OUTPUT_LINES), is_terminal=problem.terminal)
             if problem.excludes:
                 self._exclusions.add(text)
         self._problems = current

@@ -14,7 +14,7 @@ from typing import Any
 from sealcluster.api import SealClusterSpec
 from sealcluster.api.api_server import ADMISSION, AUTHENTICATION, FileType
 from sealcluster.api.registries import Place
-from sealcluster.api.remedies import KUBEADM_CLUSTER, worded
+from sealcluster.api.remedies import KUBEADM_CLUSTER, Remedy, worded
 from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.objects import printable
@@ -70,7 +70,7 @@ def check_text(spec: SealClusterSpec, place: Place, text: str, *, may_be_in_use:
 
 
 def _check(spec: SealClusterSpec, file: FileType, place: Place, text: str, may_be_in_use: bool) -> None:
-    def refusal(cause: str, remedy: str) -> TerminalError:
+    def refusal(cause: str, remedy: str | Remedy) -> TerminalError:
         kind, name, key = place
         message = f"reading spec.apiServer.{file.field} from the key {key} of {kind} {name}: {cause}"
         return invalid_spec(message, remedy)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
+from sealcluster.api.remedies import Remedy, on_command_line
+
 
 class Operator(StrEnum):
     """What is known of the operator that wrote a status."""
@@ -40,6 +42,6 @@ def absent(why: str, remedy: str) -> Presence:
     return Presence(Operator.ABSENT, f"no operator holds this cluster: {why}", remedy)
 
 
-def unknown(why: str, remedy: str = "") -> Presence:
+def unknown(why: str, remedy: str | Remedy = "") -> Presence:
     """Return the answer for a cluster whose operator cannot be seen."""
-    return Presence(Operator.UNKNOWN, f"it is not known whether an operator holds this cluster: {why}", remedy)
+    return Presence(Operator.UNKNOWN, f"it is not known whether an operator holds this cluster: {why}", on_command_line(remedy))

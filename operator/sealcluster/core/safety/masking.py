@@ -15,7 +15,7 @@ from contextvars import ContextVar
 from urllib.parse import quote, unquote
 
 from sealcluster.api.reasons.catalog import CATALOGUE
-from sealcluster.api.remedies import in_both_wordings
+from sealcluster.api.remedies import combined, for_operator
 from sealcluster.core.errors import SealError
 from sealcluster.core.safety.redact import MASK, MIN_LENGTH, Redactor, in_base64, telling_lines
 
@@ -28,7 +28,7 @@ _ORDINARY = re.compile(
 _OWN_WORDS = frozenset(
     spelling
     for entry in CATALOGUE.values()
-    for word in re.findall(r"[A-Za-z]+", f"{entry.cause} {entry.remedy} True False None null")
+    for word in re.findall(r"[A-Za-z]+", f"{entry.cause} {for_operator(entry.remedy)} True False None null")
     for spelling in (word, word.lower())
 )
 """Words of SealCluster's own messages. A gap in a known sentence would tell the password that it is meant to hide."""
@@ -76,7 +76,7 @@ class SecretMask:
 
     def error(self, error: SealError) -> SealError:
         """Mask an error in place, and return it. Its logs are the ends of longer ones, so they may begin inside a secret."""
-        error.message, error.remedy = self(error.message), in_both_wordings(self, error.remedy)
+        error.message, error.remedy = self(error.message), combined(self, error.remedy)
         error.args = (error.message,)
         error.output, error.unit_log = self.log(error.output, cut=True), self.log(error.unit_log, cut=True)
         return error

@@ -11,7 +11,7 @@ from itertools import accumulate
 from urllib.parse import quote, urljoin, urlsplit
 
 from sealcluster.api.network import Registry
-from sealcluster.api.remedies import worded
+from sealcluster.api.remedies import joined
 from sealcluster.core.add_ons.add_on import ADD_ON, SUPPORTED_KUBERNETES
 from sealcluster.core.digest import digest
 from sealcluster.core.images.builtin import BUILT_FROM, UNCERTAIN, UNPACKED, ChartScan, Input, Origin, built_from
@@ -100,8 +100,7 @@ async def build_chart(build: BuildContext, ref: str, arch: str, origin: Origin) 
         containers = await find_containers(foreign, references, arch, origin.inputs)
         await pull_containers(foreign, containers, arch)
     except (ImageNotFound, ImageAuthFailed, ArchMismatch) as error:
-        leave_out = "to leave this container image out, list it in chart.excludeImages"
-        error.remedy = worded("{}; {}", error.remedy, leave_out) if error.remedy else leave_out
+        error.remedy = joined(error.remedy, "to leave this container image out, list it in chart.excludeImages")
         raise
     inputs = [Input(place.name, place.version, ref, f"sha256:{hashlib.sha256(packed).hexdigest()}"), *(each.input for each in containers)]
     inputs += [Input("not packed", "", _UNPACKED_SOURCE, labels[UNPACKED])] if labels[UNPACKED] else []

@@ -10,7 +10,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from sealcluster.api.remedies import worded
+from sealcluster.api.remedies import Remedy, worded
 from sealcluster.core.errors import SealError
 from sealcluster.core.ports import PullAuth
 from sealcluster.images.errors import ImageAuthFailed, ImageCorrupt, ImageNotFound, InvalidReference, RegistryUnavailable
@@ -188,14 +188,13 @@ class Sources:
                 error.from_mirror = self.mirror.server(host) is not None
             raise
 
-    def _remedy(self, error: SealError, host: str) -> str:
+    def _remedy(self, error: SealError, host: str) -> str | Remedy:
         server = self.mirror.server(host)
         if isinstance(error, RegistryUnavailable) and error.remedy:  # the cause is known, and it is not the way to the server
             return error.remedy
-        if server is None and isinstance(error, RegistryUnavailable):
-            return worded("if {} cannot be reached from here, set a proxy, or {}", host, REMEDY)
         if server is None:
-            return error.remedy
+            other_way = worded("if {} cannot be reached from here, set a proxy, or {}", host, REMEDY)
+            return other_way if isinstance(error, RegistryUnavailable) else error.remedy
         if isinstance(error, ImageAuthFailed):
             return f"put user and password into the mirror's URL: {server.scheme}://USER:PASSWORD@{server.host}"
         if isinstance(error, RegistryUnavailable):

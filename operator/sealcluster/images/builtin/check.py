@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Sequence
 from dataclasses import dataclass
 
 from sealcluster.api.built_in import OPERATOR
+from sealcluster.api.remedies import on_command_line
 from sealcluster.core.errors import SealError
 from sealcluster.core.images.builtin import KUBERNETES
 from sealcluster.images.assembly.build_context import BuildContext, together
@@ -54,7 +55,7 @@ async def _finding(source: str, check: Awaitable[object]) -> Finding:
     try:
         await check
     except SealError as error:
-        return Finding(source, error.message, error.remedy)
+        return Finding(source, error.message, on_command_line(error.remedy))
     return Finding(source)
 
 

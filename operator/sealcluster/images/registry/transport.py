@@ -15,7 +15,7 @@ from pathlib import Path
 import aiohttp
 from yarl import URL
 
-from sealcluster.api.remedies import IN_INSECURE_SETTING, TO_EXTRA_AUTHORITIES, worded
+from sealcluster.api.remedies import IN_INSECURE_SETTING, TO_EXTRA_AUTHORITIES, Remedy, worded
 from sealcluster.core.ports.images import IDENTITY_TOKEN
 from sealcluster.images.errors import ImageAuthFailed, ImageCorrupt, ImageNotFound, RegistryUnavailable, RegistryUntrusted
 from sealcluster.images.manifest import load_json
@@ -263,7 +263,7 @@ def _tls(extra_ca: str) -> ssl.SSLContext:
     return context
 
 
-def _certificate_remedy(error: Exception) -> str:
+def _certificate_remedy(error: Exception) -> str | Remedy:
     code = getattr(error, "verify_code", 0)
     if code in _OUT_OF_TIME:
         return "check the clock of the machine that runs SealCluster; if it is right, the server needs a new certificate"
@@ -284,7 +284,7 @@ def _origin(url: URL) -> tuple[str, str, int | None]:
 
 
 def _proxy_refusal(what: str, host: str, status: int) -> RegistryUnavailable:
-    remedy: str = worded("let the proxy reach {} and the sites that it redirects to, or {}", host, MIRROR_REMEDY)
+    remedy = worded("let the proxy reach {} and the sites that it redirects to, or {}", host, MIRROR_REMEDY)
     if status == 407:
         remedy = "check user and password in the proxy's URL"
     return RegistryUnavailable(f"pulling {what}: the proxy refuses the connection to {host} with status {status}", remedy=remedy)
@@ -292,7 +292,7 @@ def _proxy_refusal(what: str, host: str, status: int) -> RegistryUnavailable:
 
 def _unavailable(message: str, response: aiohttp.ClientResponse) -> RegistryUnavailable:
     """Return the error for a server that answers, but does not deliver now."""
-    remedy: str = "the server answers, but has a fault: try again later, or tell those who run it"
+    remedy: str | Remedy = "the server answers, but has a fault: try again later, or tell those who run it"
     if response.status == 429:
         remedy = worded("the server's rate limit is used up: wait, add a login for it to spec.pullSecretRefs, or {}", MIRROR_REMEDY)
     return RegistryUnavailable(message, delay=_delay(response), remedy=remedy)

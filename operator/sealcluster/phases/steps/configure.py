@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from sealcluster.api.conditions import Reason
-from sealcluster.api.remedies import KUBEADM_CLUSTER, worded
+from sealcluster.api.remedies import KUBEADM_CLUSTER, Remedy, worded
 from sealcluster.core import paths
 from sealcluster.core.errors import JobFailed, TerminalError
 from sealcluster.core.host_view import HostView
@@ -36,7 +36,7 @@ async def configure(context: Context, view: ClusterView, host: HostView) -> None
         raise error.for_good(f"{cause}: {error.message}", Reason.SETTINGS_FAILED, remedy) from error
 
 
-def _refusal_of_control_plane(view: ClusterView, host: HostView) -> tuple[str, str]:
+def _refusal_of_control_plane(view: ClusterView, host: HostView) -> tuple[str, str | Remedy]:
     """Return the cause and the remedy for a host whose API server or etcd runs with its former settings again."""
     part = "control plane" if view.spec.kubeadm.etcd_tuning else "API server"
     texts = "the texts that spec.apiServer refers to, or of " if view.updates.api_server_files else ""

@@ -12,6 +12,7 @@ from sealcluster.api.api_server import AUDIT_POLICY
 from sealcluster.api.conditions import Reason
 from sealcluster.api.hosts import Taint
 from sealcluster.api.network import DEFAULT_SUBNETS
+from sealcluster.api.remedies import Remedy
 from sealcluster.core.errors import TerminalError
 
 ProxyMode = Literal["ipvs", "nftables", "iptables"]
@@ -42,7 +43,7 @@ class FieldError(TerminalError):
 
     default_reason = Reason.INVALID_SPEC
 
-    def __init__(self, field: str, problem: str, remedy: str = "") -> None:
+    def __init__(self, field: str, problem: str, remedy: str | Remedy = "") -> None:
         super().__init__(f"{field}: {problem}", remedy=remedy)
         self.field = field
 

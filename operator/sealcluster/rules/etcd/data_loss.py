@@ -1,7 +1,7 @@
 """Tell people that etcd has lost its data, and how to get them back."""
 
 from sealcluster.api.conditions import Reason
-from sealcluster.api.remedies import Remedy, offer
+from sealcluster.api.remedies import Remedy, joined, worded
 from sealcluster.core.etcd.data_identity import DataLoss
 from sealcluster.core.etcd.quorum import etcd_state
 from sealcluster.core.host_view import HostView, describe_missing
@@ -30,14 +30,10 @@ def _problem(view: ClusterView, host: HostView, loss: DataLoss) -> Problem:
     """Return the problem of one such host. Its remedy begins with the way that loses nothing."""
     text = f"etcd has lost its data on {host.name}: {loss.value}"
     if host.missing_data:
-        remedy = remedy_for_missing_data(view, host)
-        return Problem(Reason.ETCD_CORRUPT, f"{text}; {describe_missing(host)}", host.name, ETCD_RESTORE, remedy, cluster=True)
+        text += f"; {describe_missing(host)}"
+        return Problem(Reason.ETCD_CORRUPT, text, host.name, ETCD_RESTORE, remedy_for_missing_data(view, host), cluster=True)
     mount = f"if etcd's disk is not mounted on {host.name}, mount it and reboot the host, which loses nothing"
-    otherwise = "if the data are gone for good,"
-    second = _remedy_without_disk(view, host)
-    remedy = f"{mount}; {otherwise} {second}"
-    if isinstance(second, Remedy):
-        remedy = offer(remedy, second.annotations, mount)
+    remedy = worded("{}; if the data are gone for good, {}", mount, _remedy_without_disk(view, host), otherwise=mount)
     return Problem(Reason.ETCD_CORRUPT, text, host.name, ETCD_RESTORE, remedy, terminal=not _may_be_replaced(view, host), cluster=True)
 
 
@@ -47,7 +43,7 @@ def _may_be_replaced(view: ClusterView, host: HostView) -> bool:
     return others_serve and may_interrupt(view, host) and not host.set_aside
 
 
-def _remedy_without_disk(view: ClusterView, host: HostView) -> str:
+def _remedy_without_disk(view: ClusterView, host: HostView) -> str | Remedy:
     """Return the remedy that goes on with the data of other members, or else the choice among what is left."""
     etcd = etcd_state(view)
     others_are_healthy = etcd.redundant and etcd.healthy_voters == len(etcd.voters) - 1
@@ -60,18 +56,16 @@ def _remedy_without_disk(view: ClusterView, host: HostView) -> str:
     return remedy_for_damage(view) if has_running_survivor(view) else _choice(view, host)
 
 
-def _choice(view: ClusterView, host: HostView) -> Remedy:
+def _choice(view: ClusterView, host: HostView) -> str | Remedy:
     """Return the ways on with the running data, the newest snapshot and the newest backup. Each discards something else."""
-    running = _keep_running_data(view, host)
-    ways: list[str] = [running]
+    ways: list[str | Remedy] = [_keep_running_data(view, host)]
     source = newest_snapshot(view) or ""
     snapshot = snapshot_of(view, source)
     if snapshot is not None:
         ways.append(offer_restore(view, f"restore the newest snapshot, which discards all writes since {utc(snapshot.time)}", source))
     if backup := use_backup(view, snapshot):
         ways.append(backup)
-    listed = "; ".join(f"({number}) {way}" for number, way in enumerate(ways, 1))
-    return offer(f"choose: {listed}", running.annotations, "")
+    return worded("choose: {}", joined(*(worded("({}) {}", str(number), way) for number, way in enumerate(ways, 1))))
 
 
 def _keep_running_data(view: ClusterView, host: HostView) -> Remedy:

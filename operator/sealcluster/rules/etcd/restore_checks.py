@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION, RESTORE_ANNOTATION
 from sealcluster.api.conditions import Reason
-from sealcluster.api.remedies import ManagedBy, Remedy, offer, written_for
+from sealcluster.api.remedies import ManagedBy, Remedy, joined, offer
 from sealcluster.core.etcd.data_identity import DataLoss
 from sealcluster.core.etcd.quorum import foreign_members, members_of_other_etcd
 from sealcluster.core.facts import Snapshot
@@ -54,7 +54,7 @@ class Obstacle(NamedTuple):
     """The reason why a restore cannot begin, and its remedy."""
 
     why: str
-    remedy: str = OTHER_SNAPSHOT
+    remedy: str | Remedy = OTHER_SNAPSHOT
 
 
 def obstacle(view: ClusterView, request: str) -> Obstacle | None:
@@ -76,11 +76,10 @@ def _operator_is_outside(view: ClusterView, request: str) -> Obstacle | None:
     """Require that the operator does not run in the cluster that it restores."""
     if not view.inside:
         return None
-    remedy = restore_from_outside(view, request)
-    return Obstacle("the operator runs in this cluster, and would stop its own API", remedy)
+    return Obstacle("the operator runs in this cluster, and would stop its own API", restore_from_outside(view, request))
 
 
-def restore_from_outside(view: ClusterView, request: str) -> str:
+def restore_from_outside(view: ClusterView, request: str) -> Remedy:
     """Return the remedy for a restore of a cluster that manages itself."""
     text = f"{WITHDRAW}, or do it with the command line: {restore_command(view, request)}"
     return offer(text, {RESTORE_ANNOTATION: request}, WITHDRAW)
@@ -143,16 +142,14 @@ def _data_are_ours(view: ClusterView, request: str) -> Obstacle | None:
     is_confirmed = request.partition("@")[0].strip() == confirmed_data(host)
     has_better_data = _best_survivor(view) is not None or newest_snapshot(view) is not None
     if restores_other_data and has_better_data and not is_confirmed:
-        keep = offer_other_data(view, host)
-        other = written_for(view.managed_by, OTHER_SNAPSHOT)
-        return Obstacle(f"etcd has lost its data on {name}", offer(f"{other}; {keep}", keep.annotations, other))
+        return Obstacle(f"etcd has lost its data on {name}", joined(OTHER_SNAPSHOT, offer_other_data(view, host)))
     return None
 
 
-def offer_restore(view: ClusterView, text: str, source: str) -> Remedy:
+def offer_restore(view: ClusterView, text: str, source: str, otherwise: str = "") -> Remedy:
     """Return the text with the command that restores this snapshot, or these data of a member."""
     request = unused_value(view.state, RESTORE_ANNOTATION, source)
-    return offer(f"{text}: {restore_command(view, request)}", {RESTORE_ANNOTATION: request}, "")
+    return offer(f"{text}: {restore_command(view, request)}", {RESTORE_ANNOTATION: request}, otherwise)
 
 
 def offer_other_data(view: ClusterView, host: HostView) -> Remedy:
@@ -161,17 +158,15 @@ def offer_other_data(view: ClusterView, host: HostView) -> Remedy:
     return offer_restore(view, text, confirmed_data(host))
 
 
-def remedy_for_unknown_restore(view: ClusterView) -> str:
+def remedy_for_unknown_restore(view: ClusterView) -> str | Remedy:
     """Return the remedy for a member that was stopped by a restore of which the records know nothing, not even its snapshot."""
     cause = "a restore of etcd that these records do not know has stopped it"
     without_request = f"{cause}; ask for one again, with a snapshot or a backup that `sealcluster snapshots` lists"
     source = newest_snapshot(view)
     if source is None:
         return without_request
-    newest = offer_restore(
-        view, f"{cause}; ask for one again, for example with the newest snapshot, which discards all later writes", source
-    )
-    return offer(newest, newest.annotations, without_request)
+    text = f"{cause}; ask for one again, for example with the newest snapshot, which discards all later writes"
+    return offer_restore(view, text, source, without_request)
 
 
 def newest_snapshot(view: ClusterView) -> str | None:
@@ -286,9 +281,8 @@ def lost_quorum_problems(view: ClusterView, patience: float = LOST_AFTER) -> tup
     names = ", ".join(host.name for host in lost)
     text = f"etcd has lost its quorum: {len(lost)} of {total} control-plane hosts do not answer ({names})"
     survivor = _best_survivor(view)
-    if survivor is not None and _runs_etcd(survivor):
-        # A member that still runs has later data than any of its snapshots.
-        remedy = _remedy_with_new_request(view, lost, f"{survivor.name}/{OWN_DATA}")
+    if survivor is not None and _runs_etcd(survivor):  # it has later data than any of its snapshots
+        remedy: str | Remedy = _remedy_with_new_request(view, lost, f"{survivor.name}/{OWN_DATA}")
     else:
         remedy = _remedy_with_other_snapshot(view, lost)
     return (Problem(Reason.ETCD_UNHEALTHY, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True),)
@@ -339,10 +333,8 @@ def leaving_source_problems(view: ClusterView, source: HostView) -> tuple[Proble
     text = f"restoring etcd from {request}: it does not run on {source.name}, which leaves the cluster"
     _, revision = parse_request(request)
     other = _other_snapshot(view, revision)
-    remedy = f"repair etcd on {source.name}"
-    if other is not None:
-        other = unused_value(view.state, RESTORE_ANNOTATION, other)
-        remedy = offer(f"restore another snapshot: {restore_command(view, other)}", {RESTORE_ANNOTATION: other}, remedy)
+    repair = f"repair etcd on {source.name}"
+    remedy = repair if other is None else offer_restore(view, "restore another snapshot", other, repair)
     return (Problem(Reason.RESTORE_FAILED, text, phase=ETCD_RESTORE, remedy=remedy, cluster=True),)
 
 
@@ -359,7 +351,7 @@ def _lost_hosts(view: ClusterView, patience: float = LOST_AFTER) -> list[HostVie
     return lost
 
 
-def _remedy_with_other_snapshot(view: ClusterView, lost: Sequence[HostView], revision: float = math.inf) -> str:
+def _remedy_with_other_snapshot(view: ClusterView, lost: Sequence[HostView], revision: float = math.inf) -> str | Remedy:
     """Return the remedy that restores the best data left: a snapshot, else a member's own data, else a backup.
 
     A snapshot up to `revision` is preferred.
@@ -373,7 +365,7 @@ def _remedy_with_other_snapshot(view: ClusterView, lost: Sequence[HostView], rev
     return f"{_bring_back(view)} {OR_LOST}, {way_to_rebuild(view)}"
 
 
-def remedy_for_damage(view: ClusterView) -> str:
+def remedy_for_damage(view: ClusterView) -> str | Remedy:
     """Return the remedy for a damaged member that cannot be replaced: a restore from an intact member, else from a snapshot."""
     survivor = _best_survivor(view)
     source = f"{survivor.name}/{OWN_DATA}" if survivor is not None and _runs_etcd(survivor) else _other_snapshot(view, math.inf)
@@ -416,12 +408,12 @@ def _other_snapshot(view: ClusterView, revision: float) -> str | None:
     return f"{name}/{number}"
 
 
-def _remedy_with_new_request(view: ClusterView, lost: Sequence[HostView], request: str) -> str:
+def _remedy_with_new_request(view: ClusterView, lost: Sequence[HostView], request: str) -> Remedy:
     """Return `_remedy_for_lost_hosts` with a spelling of the request that was not served yet."""
     return _remedy_for_lost_hosts(view, lost, unused_value(view.state, RESTORE_ANNOTATION, request))
 
 
-def _remedy_for_lost_hosts(view: ClusterView, lost: Sequence[HostView], request: str) -> str:
+def _remedy_for_lost_hosts(view: ClusterView, lost: Sequence[HostView], request: str) -> Remedy:
     """Return the remedy that acknowledges these hosts as lost and restores etcd without them."""
     annotations = {RESTORE_ANNOTATION: request, ACKNOWLEDGE_LOST_ANNOTATION: acknowledgement(view, *lost)}
     command = restore_command(view, request, annotations[ACKNOWLEDGE_LOST_ANNOTATION])

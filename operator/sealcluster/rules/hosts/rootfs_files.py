@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from sys import getsizeof
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import Remedy
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.host_view import HostView
@@ -235,7 +236,7 @@ def _apply_change(inputs: _Inputs, change: ConfigChange, old: str, source: str, 
         ) from error
 
 
-def _failure(message: str, remedy: str, reason: Reason = Reason.TEMPLATE_FAILED) -> TerminalError:
+def _failure(message: str, remedy: str | Remedy, reason: Reason = Reason.TEMPLATE_FAILED) -> TerminalError:
     return TerminalError(message, reason=reason, step="render", remedy=remedy)
 
 

@@ -81,8 +81,8 @@ def explained_error(view: ClusterView, host: HostView) -> Problem:
     if host.leaving or view.deleting:
         return error
     if host.silent and outage is not None and outage.may_be_off and outage.step != OutageStep.SWITCH_OFF:
-        remedy = _how_to_switch_on(view, host) if outage.step == OutageStep.OFF else "it returns by itself once it has booted"
-        error = replace(error, message=describe(host.name, outage), remedy=remedy)
+        way = _how_to_switch_on(view, host) if outage.step == OutageStep.OFF else "it returns by itself once it has booted"
+        error = replace(error, message=describe(host.name, outage), remedy=way)
     elif host.silent and outage is None and host.spec is not None and host.spec.bmc is not None:
         # Records from a backup do not know of a later cut, and only a person can tell that from a wanted shutdown.
         error = replace(error, remedy=joined(error.remedy, f"if it is off, {_how_to_switch_on(view, host)}"))
@@ -120,7 +120,7 @@ def unusable_bmcs(view: ClusterView) -> dict[str, str]:
     found = doubted_bmcs(view)
     for failure in view.failures.values():
         if failure.problem.phase == CHECK_BMCS:
-            found[failure.problem.host] = "; ".join(filter(None, (failure.problem.message, failure.problem.remedy)))
+            found[failure.problem.host] = "; ".join(filter(None, (failure.problem.message, failure.problem.written_remedy)))
     return found
 
 

@@ -12,7 +12,7 @@ import statistics
 from collections.abc import Callable, Iterable, Iterator
 
 from sealcluster.api.conditions import Reason
-from sealcluster.api.remedies import KUBEADM_KUBELET, LOSS, NEW_MACHINE_ID, worded
+from sealcluster.api.remedies import KUBEADM_KUBELET, LOSS, NEW_MACHINE_ID, Remedy, worded
 from sealcluster.api.scalars import MAX_NAME_IN_CERTIFICATE
 from sealcluster.core.facts import HostFacts, Owner
 from sealcluster.core.host_view import HostView
@@ -286,7 +286,7 @@ def _check_same_machine(view: ClusterView, host: HostView, facts: HostFacts) -> 
     """Check that the machine that answers has the machine ID on record."""
     recorded_id = host.entry.machine_id if host.entry else facts.machine_id
     message = f"another machine answers at {host.address} than the one that was installed"
-    remedy = f"if {host.name} has another address now, correct it in spec.hosts"
+    remedy: str | Remedy = f"if {host.name} has another address now, correct it in spec.hosts"
     if host.claimed:
         remedy = worded("{}; else remove it from the spec, and acknowledge its loss with {} {}={}", remedy, LOSS, host.name, recorded_id)
     has_our_installation = facts.owner == Owner(view.state.cluster_id, host.name)

@@ -6,7 +6,7 @@ from functools import lru_cache
 from typing import Any
 
 from sealcluster.api.conditions import Reason
-from sealcluster.api.remedies import KUBEADM_KUBELET, worded
+from sealcluster.api.remedies import KUBEADM_KUBELET, Remedy, worded
 from sealcluster.api.scalars import QUANTITY_UNITS
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
@@ -82,7 +82,7 @@ def check_room(view: ClusterView, host: HostView, facts: HostFacts, room: Mappin
         reserved = max((threshold_mib(str(thresholds.get(signal)), disk.total) for signal in signals), default=0)
         needed = reserved + room.get(path, 0)
         message = f"{disk.free} MiB free below {path}, {needed} needed"
-        remedy = f"free or add disk space below {path}"
+        remedy: str | Remedy = f"free or add disk space below {path}"
         if reserved:
             message += f", because the kubelet evicts pods below {reserved}"
             remedy = worded("{}, or lower evictionHard in {}", remedy, KUBEADM_KUBELET)

@@ -6,7 +6,7 @@ from itertools import chain, groupby
 
 from sealcluster.api import SealClusterSpec
 from sealcluster.api.network import LoadBalancer, ProxyMode
-from sealcluster.api.remedies import KUBEADM_KUBELET, POD_SUBNET, SERVICE_SUBNET, worded
+from sealcluster.api.remedies import KUBEADM_KUBELET, POD_SUBNET, SERVICE_SUBNET, Remedy, worded
 from sealcluster.core.facts import HostFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images.needs import SERVICE_ROUTE
@@ -112,7 +112,7 @@ def _check_subnets(view: ClusterView, host: HostView, facts: HostFacts) -> Itera
         yield _check_resolver(view, host, facts, field, subnet)
 
 
-def _overlap_remedy(facts: HostFacts, field: str, subnet: str, clash: str | None) -> str:
+def _overlap_remedy(facts: HostFacts, field: str, subnet: str, clash: str | None) -> str | Remedy:
     """Return the remedy for a route or an address in a subnet. Nothing tells a route to a former node's pods from one of the site."""
     remedy = worded("choose another {}", _subnet_field(field))
     if clash is None or facts.traces is None or field != "podSubnet":
@@ -123,7 +123,7 @@ def _overlap_remedy(facts: HostFacts, field: str, subnet: str, clash: str | None
     return worded("{}. If another cluster left the route, reboot the host, or run as root: {}", remedy, flush)
 
 
-def _subnet_field(field: str) -> str:
+def _subnet_field(field: str) -> str | Remedy:
     """Return how a remedy names this field of spec.network."""
     return {"podSubnet": POD_SUBNET, "serviceSubnet": SERVICE_SUBNET}.get(field, f"spec.network.{field}")
 
@@ -133,7 +133,7 @@ def _check_resolver(view: ClusterView, host: HostView, facts: HostFacts, field: 
     resolver = first_overlap(facts.nameservers, str(subnet))
     if view.initialized:  # the subnet of a running cluster cannot change, and its other hosts may work
         level = WARNING
-        remedy = "use another resolver on the host"
+        remedy: str | Remedy = "use another resolver on the host"
     else:
         level = ERROR
         remedy = worded("choose another {}, or another resolver", _subnet_field(field))

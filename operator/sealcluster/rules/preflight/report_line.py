@@ -3,6 +3,7 @@
 from typing import NamedTuple
 
 from sealcluster.api.conditions import Reason
+from sealcluster.api.remedies import Remedy
 
 ERROR = "error"
 WARNING = "warning"
@@ -23,7 +24,7 @@ class Check(NamedTuple):
     reason: Reason = Reason.PREFLIGHT_FAILED
     value: str = ""
     limit: str = ""
-    remedy: str = ""
+    remedy: str | Remedy = ""
     level: str = ERROR
     scope: str = HOST
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
 from sealcluster.api.conditions import Reason
-from sealcluster.api.remedies import offer
+from sealcluster.api.remedies import Remedy, offer
 from sealcluster.api.removals import removal_period
 from sealcluster.core.etcd.quorum import etcd_state
 from sealcluster.core.facts import ObservedMember
@@ -323,7 +323,7 @@ def acknowledgement(view: ClusterView, *hosts: HostView, reinstalled: HostView |
     return ",".join(unused_value(view.state, ACKNOWLEDGE_LOST_ANNOTATION, value) for value in values)
 
 
-def down_host_remedy(view: ClusterView, host: HostView) -> str:
+def down_host_remedy(view: ClusterView, host: HostView) -> Remedy:
     """Return the remedy for a host of the spec that is down: bring it back, or remove it with the given commands."""
     commands = removal_commands(view, host.name, acknowledgement(view, host))
     back = f"bring {host.name} back"

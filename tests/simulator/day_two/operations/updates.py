@@ -78,7 +78,7 @@ async def hold_workers(admin: Administrator) -> None:
 
 
 def _names_hold(report: Report) -> bool:
-    return any("spec.rollout.hold" in f"{problem.message} {problem.remedy}" for problem in report.problems)
+    return any("spec.rollout.hold" in f"{problem.message} {problem.written_remedy}" for problem in report.problems)
 
 
 def _end_hold(admin: Administrator) -> None:

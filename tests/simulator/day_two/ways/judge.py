@@ -47,7 +47,7 @@ class WaysOut:
         if report is None or not _has_stopped(report):
             return
         for problem in report.problems:
-            for way in ways_in(problem.remedy):
+            for way in ways_in(problem.written_remedy):
                 identity = (problem.reason, problem.host, re.sub(r"\d+", "", way.words))
                 if identity in self._taken or not _can_apply(self._admin, problem, way):
                     continue
@@ -113,12 +113,12 @@ async def _take(admin: Administrator, problem: Problem, way: Way) -> tuple[list[
         await type_steps(admin, way.steps)
         await _await_effect(admin, problem)
         await settle(admin)
-        further = {each.remedy for each in admin.followed if (each.host or each.reason) == (problem.host or problem.reason)}
+        further = {each.written_remedy for each in admin.followed if (each.host or each.reason) == (problem.host or problem.reason)}
         assert len(further) < MOST_REMEDIES, f"that needs {len(further)} more remedies: {sorted(further)}"
         if not admin.manager.deleting:
             if "disk/" in way.steps[-1]:
                 await _await_markers(admin, admin.model.machine(problem.host))
-            texts = [problem.message, str(way), *(f"{each.message}; {each.remedy}" for each in admin.followed)]
+            texts = [problem.message, str(way), *(f"{each.message}; {each.written_remedy}" for each in admin.followed)]
             failures += [*belongings.unnamed_losses("; ".join(texts)), *_writes_before_backup(admin, way), *_guards_off(admin)]
     except AssertionError as error:
         failures.append(str(error))

@@ -29,7 +29,7 @@ def test_a_path_that_nothing_mounts_is_refused(path, kubeadm):
         check({"path": path}, kubeadm)
     assert "spec.apiServer.admissionFrom" in caught.value.message
     assert path in caught.value.message
-    assert "`configuration`" in caught.value.remedy
+    assert "`configuration`" in str(caught.value.remedy)
 
 
 @pytest.mark.parametrize(

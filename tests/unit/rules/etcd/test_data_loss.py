@@ -88,9 +88,9 @@ AN_HOUR_AGO, A_MINUTE_AGO = "1970-01-12T12:46:40Z", "1970-01-12T13:45:40Z"
 def test_the_ways_on(situation, offered, words):
     view = cluster(situation)
     (problem,) = data_loss_problems(view)
-    assert re.findall(r"(?:restore=|repair=|sealcluster recover )([^\s;]+)", problem.remedy) == offered.split()
+    assert re.findall(r"(?:restore=|repair=|sealcluster recover )([^\s;]+)", str(problem.remedy)) == offered.split()
     assert problem.remedy == Says("which loses nothing", words)
-    assert not any(obstacle(view, request) for request in re.findall(r"restore=([^\s;]+)", problem.remedy))
+    assert not any(obstacle(view, request) for request in re.findall(r"restore=([^\s;]+)", str(problem.remedy)))
 
 
 def test_no_removal_is_offered_while_most_members_lack_the_data():
@@ -140,8 +140,8 @@ def test_when_a_person_is_needed(situation, terminal):
 )
 def test_the_snapshot_for_a_damaged_member_is_compared_with_the_newest_backup(situation, ending):
     view = cluster(sized(1, 1), NO_API, etcd_stopped("m1"), snapshots("m1", snapshot(100, HOUR)), situation)
-    assert remedy_for_damage(view).endswith(ending)
+    assert str(remedy_for_damage(view)).endswith(ending)
 
 
 def test_no_backup_is_offered_beside_the_data_of_a_running_member():
-    assert remedy_for_damage(cluster(backup_store(), stored(backup(101)))).endswith("/data")
+    assert str(remedy_for_damage(cluster(backup_store(), stored(backup(101))))).endswith("/data")

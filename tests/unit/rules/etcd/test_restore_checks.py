@@ -253,7 +253,7 @@ ALL_STOPPED = etcd_stopped(CONTROL_PLANE)
     },
 )
 def test_the_newest_intact_data_are_proposed(situation, source):
-    assert source in remedy_for_damage(cluster(SNAPSHOT, ON_M2, damaged("m3"), situation))
+    assert source in str(remedy_for_damage(cluster(SNAPSHOT, ON_M2, damaged("m3"), situation)))
 
 
 @table(
@@ -264,7 +264,7 @@ def test_the_newest_intact_data_are_proposed(situation, source):
     },
 )
 def test_a_restore_that_the_records_do_not_know_is_offered_again_only_with_a_snapshot(situation, ending):
-    assert remedy_for_unknown_restore(cluster(situation)).endswith(ending)
+    assert str(remedy_for_unknown_restore(cluster(situation))).endswith(ending)
 
 
 @table("value", {"an unknown host": "m9/100", "only a host": "m1", "only the separator": "/"})

@@ -242,7 +242,7 @@ def test_cgroup_v1_is_refused_where_kubelet_refuses_it(version, kubelet, image_f
     hosts = {str(row.name): host(row, cgroup=1 if row.name == "w1" else 2) for row in wanted.hosts}
     found = [check for check in preflight(view(wanted, hosts, images={"amd64": (image,)})) if check.blocks]
     assert {check.host for check in found} == refused
-    assert all((check.id, check.value, check.limit) == ("cgroup", "v1", "v2") and "failCgroupV1" in check.remedy for check in found)
+    assert all((check.id, check.value, check.limit) == ("cgroup", "v1", "v2") and "failCgroupV1" in str(check.remedy) for check in found)
 
 
 def test_cgroup_v1_only_warns_while_the_version_is_unknown():

@@ -139,7 +139,7 @@ def test_an_old_kubeadm_needs_systemd_resolved_on_all_hosts_or_on_none(situation
 def test_a_newer_version_is_a_remedy_for_mixed_resolvers_only_if_it_can_be_chosen(state, is_offered):
     checks = preflight(view_of(OLD_KUBEADM, NEW_CLUSTER, {"m1": RESOLVED, "state": state}))
     (check,) = (check for check in checks if check.id == "shared-resolver")
-    assert ("v1.31 or later" in check.remedy) is is_offered
+    assert ("v1.31 or later" in str(check.remedy)) is is_offered
 
 
 def test_the_first_host_waits_with_a_host_that_its_resolver_would_not_suit():
@@ -219,7 +219,7 @@ def test_the_identity_of_a_host(situation, expected):
 def test_the_remedy_for_another_machine_id(host, remedy):
     [failed] = [check for check in ask(checks_of, "w1", {"w1": host | {"machine_id": "other"}}) if check.id == "same-machine"]
     assert not failed.ok
-    assert remedy in failed.remedy
+    assert remedy in str(failed.remedy)
 
 
 def by_name(name, reported):

@@ -75,4 +75,4 @@ def test_the_stored_report_cuts_no_command_off():
 )
 def test_deleting_a_route_is_offered_only_if_a_cluster_may_have_left_it(line, route, may_be_left):
     (check,) = failed({"routes": [line]}, routes=(route,))
-    assert ("ip route flush" in check.remedy) == may_be_left
+    assert ("ip route flush" in str(check.remedy)) == may_be_left
