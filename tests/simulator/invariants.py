@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from itertools import pairwise
 from typing import Any
 
@@ -39,18 +39,24 @@ def _false_claims(sim: Simulation, report: Report) -> list[str]:
     if not report.ready:
         return []
     published = sim.management.kubeconfig is not None
-    return false_ready_claims(sim.model, report.view.spec, report.view.state.cluster_id, published=published)
+    asked_off = [host.name for host in report.view.desired_hosts if host.outage is not None and host.outage.drains]
+    return false_ready_claims(sim.model, report.view.spec, report.view.state.cluster_id, published=published, asked_off=asked_off)
 
 
-def false_ready_claims(model: Model, spec: SealClusterSpec, cluster_id: str, *, published: bool) -> list[str]:
-    """Reasons why this cluster is not Ready. `published`: a kubeconfig is stored."""
+def false_ready_claims(
+    model: Model, spec: SealClusterSpec, cluster_id: str, *, published: bool, asked_off: Container[str] = ()
+) -> list[str]:
+    """Reasons why this cluster is not Ready. `published`: a kubeconfig is stored.
+
+    A host in maintenance needs no Node, and neither does one that a person has had switched off (`asked_off`).
+    """
     kube = model.kube_of(cluster_id)
     if kube is None:
         return ["Ready although no cluster was ever initialised"]
     model.control_planes.sync_nodes(kube, model.now())
     found = []
     control_planes = {str(h.name) for h in spec.control_plane()}
-    names = {str(h.name) for h in spec.hosts if not h.maintenance or h.name in kube.nodes}
+    names = {str(h.name) for h in spec.hosts if not (h.maintenance or h.name in asked_off) or h.name in kube.nodes}
     voters = {m.name for m in kube.etcd.voters()}
     if voters != control_planes:
         found.append(f"Ready although etcd's voters are {sorted(voters)} and the masters are {sorted(control_planes)}")
