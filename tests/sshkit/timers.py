@@ -21,6 +21,7 @@ from sealcluster.host.scripts import program
 from sealcluster.pki.backup_key import backup_keys, timer_keys
 from sealcluster.pki.registry import PullKeys, pull_keys
 from sealcluster.rules.etcd.copies_by_hosts import offer_with
+from sealcluster.rules.etcd.snapshots import TIMER_JOB
 from sshkit.sandbox import Sandbox, wait_for
 
 RECORDS = records(cluster_id="c1")
@@ -28,7 +29,7 @@ TREE = paths.registry_tree("demo")
 KEY_OF_CA = "-----BEGIN PRIVATE KEY-----\nonly the source of other keys\n-----END PRIVATE KEY-----\n"
 DOMAIN = "sealos.hub"
 VERSION = "v1.34.4"
-SCHEDULE = SnapshotSchedule("c1", "first", interval=1 << 40, tick=600, offset=0, version=VERSION, keep=1)
+SCHEDULE = SnapshotSchedule("c1", "first", interval=1 << 40, tick=600, offset=0, version=VERSION, keep=1, offers_all=True)
 """No snapshot is ever due, so the timer only offers those that `Timers.snapshot` makes up."""
 
 
@@ -56,8 +57,8 @@ class Timers:
     worker: Sandbox
     fetch: CopyFetch
 
-    def snapshot(self, time: int, revision: int, content: bytes = b"etcd" * 1000, blocks: int = 1) -> None:
-        """Give the control-plane host a snapshot that its timer has yet to offer."""
+    def snapshot(self, time: int, revision: int, content: bytes = b"etcd" * 1000, blocks: int = 1, step: str = TIMER_JOB) -> None:
+        """Give the control-plane host a snapshot that this step of its journal has taken."""
         folder = self.first.state / "snapshots"
         folder.mkdir(exist_ok=True)
         number = len(list(folder.glob("*.proof"))) + 1
@@ -65,7 +66,12 @@ class Timers:
             for _ in range(blocks):
                 file.write(content)
         (folder / f"{number}.proof").write_text(f"{time} {revision} {len(content) * blocks} {VERSION}\n")
-        (self.first.state / "unoffered").write_text(f"{number}\n")
+        self.note(f"done {step}")
+
+    def note(self, *entries: str) -> None:
+        """Append to the journal of the control-plane host. Each entry is a state and a step."""
+        with (self.first.state / "journal").open("a") as journal:
+            journal.writelines(f"j1 1000 {entry} x 1 0 .\n" for entry in entries)
 
     def tick(self, box: Sandbox, *prefix: str) -> subprocess.CompletedProcess[str]:
         """Run the host's service as systemd would."""

@@ -164,8 +164,11 @@ SCHEDULE = SnapshotSchedule("c1", "first", interval=3600, tick=600, offset=200, 
 def tick(m1, clock=7200):
     """Runs what the timer would at this time, below the host's root. Returns the exit code."""
     script = (m1.box.state / "sealcluster-snapshot.sh").read_text().replace("R=''", f"R='{m1.box.root}'", 1)
-    script = f"date() {{ echo {clock}; }}\n{script}"
-    return subprocess.run(["sh", "-c", script], env={"PATH": m1.box.layout.path}, capture_output=True, check=False).returncode
+    m1.box.tool("renice", "#!/bin/sh\n")  # on a busy machine, the lowest priority takes minutes
+    now, copy = m1.file("/clock"), m1.file("/timer.sh")
+    now.write_text(f"{clock}\n")
+    copy.write_text(f"date() {{ cat {now}; }}\nsleep() {{ echo $(($(date) + $1)) >{now}; }}\n{script}")
+    return subprocess.run(["sh", copy], env={"PATH": m1.box.layout.path}, capture_output=True, check=False).returncode
 
 
 def age(m1):
@@ -224,9 +227,10 @@ async def test_the_timer_lets_an_operator_go_first_until_it_has_missed_its_turn_
     m1.file(f"{TREE}/docker/registry/v2").mkdir(parents=True)
     await done(m1, TAKE)
     await done(m1, replace(offering(), schedule=replace(SCHEDULE, lead=600)))
-    for seconds, newest, blobs in ((3600, 1, 0), (4200, 2, 2), (3600, 3, 2)):
+    for seconds, newest, blobs, ends in ((3600, 1, 0, 3600), (3700, 2, 2, 4201), (3002, 2, 2, 3002), (3100, 3, 2, 3100)):
         age(m1)
         assert (tick(m1, seconds), (await taken(m1))[0].number, len(list(m1.file(TREE).rglob("data")))) == (0, newest, blobs)
+        assert int(m1.file("/clock").read_text()) == ends, "it waits only for the end of an operator's turn"
 
 
 async def test_the_timer_rests_beside_a_job_in_a_restore_and_under_another_manager_or_owner(m1, etcd):

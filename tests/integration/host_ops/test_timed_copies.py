@@ -9,11 +9,15 @@ import pytest
 from sealcluster.backup.copies import open_copy
 from sealcluster.core.etcd.backup_content import BadBackup, copy_of
 from sealcluster.core.facts import Snapshot
+from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.ops import SetSafeguards
 from sealcluster.core.ports import FactsQuery
+from sealcluster.rules.etcd.restore import PREPARE_JOB, RESTORE_JOB, RESUME_JOB, START_JOB
+from sealcluster.rules.etcd.snapshots import SCHEDULED_JOB, TIMER_JOB
+from sealcluster.rules.names import NEW_MEMBER_JOB
 from simulator.model import timed_copies
 from sshkit.ops import done
-from sshkit.timers import RECORDS, TREE, VERSION, install, offering, timers
+from sshkit.timers import RECORDS, SCHEDULE, TREE, VERSION, install, offering, timers
 
 DAY = 86400
 NOW = 1000 * DAY
@@ -56,6 +60,37 @@ def test_a_snapshot_reaches_the_worker_unreadable_and_opens_as_the_models_does(h
     assert open_copy(iter([modelled[file.name]]), RECORDS.pki, f"{NOW}-7-{VERSION}.age", None) == found
     stored = file.stat()
     assert (hosts.tick(hosts.worker).returncode, file.stat().st_ino) == (0, stored.st_ino), "it is fetched once"
+
+
+def test_a_snapshot_that_a_manager_has_not_copied_is_offered_once_and_no_manager_sees_a_job(hosts):
+    hosts.snapshot(NOW, 1, step=SCHEDULED_JOB)
+    journal = (hosts.first.state / "journal").read_text()
+    assert ([hosts.tick(box).stderr for box in (hosts.first, hosts.worker)], revisions(hosts)) == (["", ""], [1])
+    offered = hosts.blobs()
+    assert (hosts.tick(hosts.first).returncode, hosts.blobs()) == (0, offered)
+    assert ((hosts.first.state / "journal").read_text(), list(hosts.first.state.glob("jobs/*/id"))) == (journal, [])
+
+
+def test_which_snapshots_are_offered(hosts):
+    def is_offered(*entries, step=SCHEDULED_JOB, offers_all=True, settled=False):
+        number = len(list(hosts.first.state.glob("snapshots/*.proof"))) + 1
+        offer = replace(offering().offer, settled=number if settled else number - 1)
+        install(hosts.first, SetSafeguards("", replace(SCHEDULE, offers_all=offers_all), offer))
+        hosts.snapshot(NOW + number, number, step=step)
+        hosts.note(*entries)
+        before = hosts.blobs()
+        assert hosts.tick(hosts.first).returncode == 0
+        return hosts.blobs() != before
+
+    for replacement in (RESTORE_JOB, START_JOB, INIT_JOB, JOIN_JOB, NEW_MEMBER_JOB):
+        assert not is_offered(f"done {replacement}"), replacement
+    assert not is_offered(f"done {RESTORE_JOB}", step=TIMER_JOB)
+    assert not is_offered(f"done {RESTORE_JOB}", f"failed {SCHEDULED_JOB}")
+    assert is_offered(), "it was taken after all these"
+    assert is_offered(f"done {PREPARE_JOB}", f"done {RESUME_JOB}"), "the restore was aborted"
+    assert not is_offered(settled=True)
+    assert not is_offered(offers_all=False)
+    assert is_offered(offers_all=False, step=TIMER_JOB)
 
 
 def test_the_registry_keeps_one_copy_and_the_worker_two_the_daily_ones_and_the_spared_one(hosts):

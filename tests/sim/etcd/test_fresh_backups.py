@@ -6,10 +6,11 @@ import re
 import pytest
 
 from sealcluster.api import ACKNOWLEDGE_LOST_ANNOTATION
+from sealcluster.backup import host_copies
 from sealcluster.backup.copies import open_copy
 from sealcluster.core.etcd.retention import DAYS
 from sealcluster.kube.management import KubeManagement
-from sealcluster.rules.etcd.snapshots import TIMER_JOB
+from sealcluster.rules.etcd.snapshots import SCHEDULED_JOB, TIMER_JOB
 from sealcluster.rules.names import SAFEGUARDS_JOB
 from sim.planes import simulate_operator
 from simulator import specs
@@ -127,8 +128,30 @@ def test_an_operator_comes_back_and_the_timers_leave_the_work_to_it(control_plan
             await asyncio.sleep(60)
             assert most_lost(plane.model) <= 900 + 2 * ON_ITS_WAY
         assert timers_steps(plane.model) == before
+        files = plane.model.machine("w1").backups
+        assert not any(files[copy.file][0].startswith(host_copies.MARK) for copy in copies_in(files)[:2]), "the worker has fetched none"
 
     simulate_operator(scenario, specs.spec(control_plane, 1), ready=True, limit=40 * DAY)
+
+
+@pytest.mark.parametrize("fate", ["dies before its snapshot", "dies before its copy", "is paused before its copy"])
+def test_the_timer_finishes_what_an_operator_leaves_undone(fate):
+    spec = specs.spec(1, 1, etcd={"snapshots": {"interval": "1h"}})
+
+    async def scenario(plane):
+        m1 = plane.model.machine("m1")
+        await asyncio.sleep(m1.snapshots[0].time + HOUR - 30 - plane.model.now())
+        while fate.endswith("copy") and not any(run.key[0] == SCHEDULED_JOB for run in m1.jobs.running()):  # noqa: ASYNC110 - virtual time
+            await asyncio.sleep(0.1)
+        if fate.startswith("dies"):
+            await plane.processes[-1].kill()
+        else:
+            plane.submit(spec, paused=True)
+        for _ in range(60):
+            await asyncio.sleep(20)
+            assert most_lost(plane.model) <= HOUR + 2 * ON_ITS_WAY
+
+    simulate_operator(scenario, spec, ready=True)
 
 
 @pytest.mark.parametrize("recipe", [TLS_RECIPE - 1, TLS_RECIPE], ids=["plain HTTP", "TLS"])

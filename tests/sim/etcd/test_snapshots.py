@@ -7,6 +7,7 @@ import pytest
 
 from sealcluster.api import SNAPSHOT_ANNOTATION, SealClusterStatus
 from sealcluster.core.facts import Disk
+from sealcluster.rules.etcd import safeguards
 from sealcluster.status.builder import status_of
 from sim.simulate import cluster, simulate
 
@@ -53,7 +54,9 @@ def test_snapshots_are_taken_by_schedule_and_the_oldest_are_deleted():
 
 
 @pytest.mark.thorough
-def test_a_restarted_operator_takes_none_at_once():
+def test_a_restarted_operator_takes_none_at_once(monkeypatch):
+    monkeypatch.setattr(safeguards, "OPERATORS_LEAD", 600)  # or the timers would take it, and nothing would be due
+
     async def scenario(sim):
         await sim.settled()
         await asyncio.sleep(15 * MINUTE)

@@ -21,6 +21,8 @@ class JobRun:
     """Class name of its operation."""
     step: str = field(default="", kw_only=True)
     """The step that a job of several has reached."""
+    is_listed: bool = field(default=True, kw_only=True)
+    """False if its directory has only the lock, so that no observation shows it."""
     task: asyncio.Task[None] | None = None
     result: JobResult | None = None
     ended: asyncio.Event = field(default_factory=asyncio.Event)
@@ -56,7 +58,7 @@ class JobTable:
 
     def facts(self) -> dict[str, JobFacts]:
         """By step, the newest attempt if it has no result."""
-        unfinished = [run for run in self.runs.values() if run.state != "ended"]
+        unfinished = [run for run in self.runs.values() if run.state != "ended" and run.is_listed]
         found: dict[str, JobFacts] = {}
         for run in sorted(unfinished, key=lambda r: r.key[2]):
             step, digest, attempt = run.key

@@ -246,8 +246,6 @@ class Machine:
     copy_fetch: CopyFetch | None = None
     offered_copies: dict[str, bytes] = field(default_factory=dict)
     """The backup that its timer has put into its registry, under each name that it has signed."""
-    unoffered: int = 0
-    """The number of the timer's snapshot that it has yet to offer."""
     timer_failure: str = ""
     schedule: SnapshotSchedule | None = None
     """What its timer for snapshots goes by."""
@@ -436,7 +434,7 @@ class Machine:
         self.kept, self.flushed_at, self.damaged_parts, self.damaged_blobs = {}, {}, set(), set()
         self.backups = {}
         self.offers = self.firewall_rules = self.schedule = self.copy_offer = self.copy_fetch = None
-        self.offered_copies, self.unoffered, self.timer_failure = {}, 0, ""
+        self.offered_copies, self.timer_failure = {}, ""
         self.units.remove(SNAPSHOT_TIMER)
         self.store.clear()
         self.files.remove(BEFORE_REJOIN)

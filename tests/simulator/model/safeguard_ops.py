@@ -5,9 +5,12 @@ from __future__ import annotations
 import asyncio
 
 from sealcluster.core.facts import JournalEntry
+from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.ops import Job, JobResult, SetSafeguards, SnapshotSchedule, TakeSnapshot
 from sealcluster.core.paths import RECORDS_COPY, SNAPSHOT_TIMER
-from sealcluster.rules.etcd.snapshots import TIMER_JOB
+from sealcluster.rules.etcd.restore import RESTORE_JOB, START_JOB
+from sealcluster.rules.etcd.snapshots import SNAPSHOT_JOBS, TIMER_JOB
+from sealcluster.rules.names import NEW_MEMBER_JOB
 from simulator.model import etcd_ops, timed_copies
 from simulator.model.execution import Execution, Failed, simulates
 from simulator.model.jobs import JobRun
@@ -15,6 +18,7 @@ from simulator.model.machine import Machine
 from simulator.model.model import Model
 
 RESTORING = ("etcd-restore-prepare", "etcd-restore-stop", "etcd-restore-return")
+REPLACING_DATA = (RESTORE_JOB, START_JOB, NEW_MEMBER_JOB, INIT_JOB, JOIN_JOB)
 
 
 @simulates(SetSafeguards, seconds=(0.2, 1.0))
@@ -46,22 +50,54 @@ async def _tick(model: Model, machine: Machine, schedule: SnapshotSchedule) -> N
         await asyncio.sleep(1 + (schedule.offset - model.now() - machine.skew - 1) % schedule.tick)
         if machine.schedule is not schedule:
             return
-        is_due = _is_due(machine, schedule, model.now() + machine.skew)
-        if machine.units.active(SNAPSHOT_TIMER) and (is_due or _owes_copy(machine)) and _may_run(machine, schedule):
-            last = machine.journal.get(TIMER_JOB)
-            run = JobRun((TIMER_JOB, "timer", last.attempt + 1 if last else 1), TakeSnapshot.__name__)
-            machine.jobs.runs[run.key] = run
-            machine.record(JournalEntry(*run.key, "started", None, model.now() + machine.skew), flushed=False)
-            run.task = model.spawn(_take(model, machine, schedule, run, is_due), f"{machine.name}/{TIMER_JOB}")
+        left = _seconds_left(machine, schedule, model.now() + machine.skew)
+        if _lead(machine, schedule) and 0 < left <= schedule.tick:
+            await asyncio.sleep(left)
+        if machine.schedule is not None and machine.units.active(SNAPSHOT_TIMER):
+            _begin(model, machine, machine.schedule)
 
 
-def _is_due(machine: Machine, schedule: SnapshotSchedule, clock: float) -> bool:
-    lead = 0 if next(reversed(machine.journal), "") == TIMER_JOB else schedule.lead
-    return not machine.snapshots or not -30 <= clock - machine.snapshots[0].time < schedule.interval + lead - 30
+def _begin(model: Model, machine: Machine, schedule: SnapshotSchedule) -> None:
+    is_due = not _seconds_left(machine, schedule, model.now() + machine.skew)
+    if not (is_due or _owes_copy(machine, schedule)) or not _may_run(machine, schedule):
+        return
+    last, is_job = machine.journal.get(TIMER_JOB), is_due or _taker(machine) == TIMER_JOB
+    run = JobRun((TIMER_JOB, "timer", last.attempt + 1 if last else 1), TakeSnapshot.__name__, is_listed=is_job)
+    machine.jobs.runs[run.key] = run
+    if is_job:
+        machine.record(JournalEntry(*run.key, "started", None, model.now() + machine.skew), flushed=False)
+    run.task = model.spawn(_take(model, machine, schedule, run, is_due), f"{machine.name}/{TIMER_JOB}")
 
 
-def _owes_copy(machine: Machine) -> bool:
-    return machine.copy_offer is not None and bool(machine.snapshots) and machine.unoffered == machine.snapshots[0].number
+def _lead(machine: Machine, schedule: SnapshotSchedule) -> int:
+    return 0 if next(reversed(machine.journal), "") == TIMER_JOB else schedule.lead
+
+
+def _seconds_left(machine: Machine, schedule: SnapshotSchedule, clock: float) -> float:
+    """Return the seconds until the next snapshot; 0 if it is due."""
+    if not machine.snapshots:
+        return 0
+    age, lead = clock - machine.snapshots[0].time, _lead(machine, schedule)
+    left = schedule.interval + lead - age
+    return 0 if age < -30 or left <= (30 if lead else schedule.tick - 30) else left
+
+
+def _taker(machine: Machine) -> str:
+    """Return the step that has taken the newest snapshot; empty if the member has got other data since."""
+    for step, entry in reversed(machine.journal.items()):
+        if step in REPLACING_DATA:
+            break
+        if step == TIMER_JOB or (step in SNAPSHOT_JOBS and entry.state == "done"):
+            return step
+    return ""
+
+
+def _owes_copy(machine: Machine, schedule: SnapshotSchedule) -> bool:
+    taker, newest = _taker(machine), machine.snapshots[0]
+    if machine.copy_offer is None or not (taker == TIMER_JOB or (taker and schedule.offers_all)):
+        return False
+    is_offered = any(f"-{round(newest.time)}-{newest.revision}-" in file for file in machine.offered_copies)
+    return newest.number != machine.copy_offer.settled and not is_offered
 
 
 def _may_run(machine: Machine, schedule: SnapshotSchedule) -> bool:
@@ -77,13 +113,12 @@ async def _take(model: Model, machine: Machine, schedule: SnapshotSchedule, run:
         execution = Execution(model, machine, Job(TIMER_JOB, "timer", op))
         if is_due:
             await etcd_ops.take_snapshot(execution, op)
-            machine.unoffered = machine.snapshots[0].number if machine.copy_offer else 0
-        if _owes_copy(machine):
+        if machine.copy_offer is not None:
             await timed_copies.offer_copy(execution, schedule.reserve_mib)
-            machine.unoffered = 0
         result = JobResult(0, "", "", 0.0)
     except Failed as error:
         result = JobResult(error.rc, str(error), "", 0.0)
     run.result, run.task, machine.timer_failure = result, None, result.log
-    machine.record(JournalEntry(*run.key, "failed" if result.rc else "done", result.rc, model.now() + machine.skew), flushed=False)
+    if run.is_listed:
+        machine.record(JournalEntry(*run.key, "failed" if result.rc else "done", result.rc, model.now() + machine.skew), flushed=False)
     run.ended.set()

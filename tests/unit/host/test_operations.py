@@ -82,5 +82,5 @@ def test_the_text_of_a_snapshot_schedule_stays_because_journals_hold_its_digest(
     schedule = ops.SnapshotSchedule("c", "m", 3600, 300, 10, "v1.34.4", 5)
     assert repr(schedule) == (
         "SnapshotSchedule(cluster_id='c', manager='m', interval=3600, tick=300, offset=10, "
-        "version='v1.34.4', keep=5, spared=(), spared_until=0, reserve_mib=0, lead=0)"
+        "version='v1.34.4', keep=5, spared=(), spared_until=0, reserve_mib=0, lead=0, offers_all=False)"
     )

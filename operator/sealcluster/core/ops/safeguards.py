@@ -70,6 +70,8 @@ class SnapshotSchedule:
     """As in `TakeSnapshot`."""
     lead: int = 0
     """Seconds for which it leaves a due snapshot to the manager, unless that has run no job since the timer's last one."""
+    offers_all: bool = False
+    """If True, it also offers the snapshots of a manager, which may end before it has copied them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,6 +94,8 @@ class CopyOffer:
     signer: str = field(repr=False)
     own_keys: str = ""
     """Path of the user's own keys for Secrets, which each backup takes as they are then."""
+    settled: int = 0
+    """The number of a snapshot that is not to be offered: the workers have it or a better one, or these keys may not fit it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -166,7 +170,9 @@ def _snapshots(schedule: SnapshotSchedule, offer: CopyOffer | None) -> Program:
         "cluster": schedule.cluster_id,
         "manager": schedule.manager,
         "interval": schedule.interval,
+        "tick": schedule.tick,
         "lead": schedule.lead,
+        "offers_all": schedule.offers_all,
         "keep": schedule.keep,
         "version": word(schedule.version),
         "spared": " ".join(map(str, schedule.spared)),
@@ -180,6 +186,7 @@ def _snapshots(schedule: SnapshotSchedule, offer: CopyOffer | None) -> Program:
         "about": offer.about,
         "listing": offer.listing,
         "own_keys": offer.own_keys,
+        "settled": offer.settled,
     }
     return Program("timed_snapshot", values)
 

@@ -147,6 +147,13 @@ def holders(view: ClusterView) -> tuple[str, ...]:
     return tuple(chosen)
 
 
+def awaits_copy(view: ClusterView, host: HostView) -> bool:
+    """Return whether this host's newest snapshot has yet to reach the workers, even if none can take it now."""
+    source = _source(view)
+    has_arrived = bool(holders(view)) and all(_is_current(view, name) for name in holders(view))
+    return source is not None and source.name == host.name and not has_arrived
+
+
 def _is_store_relieved(view: ClusterView) -> bool:
     """Return whether an operator needs no backup in its own store any more, because a worker has the newest one."""
     return view.by_operator and any(_is_current(view, name) for name in holders(view))

@@ -17,7 +17,7 @@ from sealcluster.core.ports import Records
 from sealcluster.core.view import ClusterView
 from sealcluster.pki.backup_key import backup_keys, timer_keys
 from sealcluster.rules.etcd.backup_copies import keeps_copies, stored_copies, usable_in
-from sealcluster.rules.etcd.backup_places import KEPT_ON_WORKER, holders, missing_copies, reserve_mib
+from sealcluster.rules.etcd.backup_places import KEPT_ON_WORKER, awaits_copy, holders, missing_copies, reserve_mib
 from sealcluster.rules.etcd.backups import last_before_steps_back, records_of_backup
 from sealcluster.rules.etcd.snapshots import has_healthy_member, newest_version, timer_failed
 from sealcluster.rules.hosts.environment import registry_user
@@ -42,10 +42,12 @@ def series_in_use(view: ClusterView) -> tuple[int, ...]:
     return tuple(sorted({0, *(backup.series for backup in newest)}))
 
 
-def offer_of(view: ClusterView) -> CopyOffer:
+def offer_of(view: ClusterView, host: HostView) -> CopyOffer:
     """Return what the timer of an offering host needs to make a backup."""
     records = replace(records_of_backup(view, newest_version(view)), kubeconfig="")  # it is issued anew from the CA
-    return replace(offer_with(records, series_in_use(view)), own_keys=own_key_file(view.spec, view.state))
+    snapshots = host.facts.snapshots if host.facts is not None else ()
+    settled = snapshots[0].number if snapshots and not awaits_copy(view, host) else 0
+    return replace(offer_with(records, series_in_use(view)), own_keys=own_key_file(view.spec, view.state), settled=settled)
 
 
 def offer_with(records: Records, series: tuple[int, ...]) -> CopyOffer:

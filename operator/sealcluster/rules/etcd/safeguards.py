@@ -30,7 +30,7 @@ from sealcluster.rules.names import SAFEGUARDS_JOB, awaits_images
 from sealcluster.rules.records.generations import keys_digest
 
 REMOVAL = Job(SAFEGUARDS_JOB, digest("no safeguards"), SetSafeguards(), timeout=60)
-OPERATORS_LEAD = 600
+OPERATORS_LEAD = 120
 """Seconds for which the timer leaves a due snapshot to an operator, which can also compare the data with its records."""
 
 
@@ -51,7 +51,7 @@ def due_safeguards(view: ClusterView) -> list[HostView]:
     """Return those of these hosts that do not wait for the end of a command.
 
     An operator has no end, and takes a moment in which nothing else runs. No timer goes on with former keys, whose backups may be useless,
-    and none that would delete the last backup from before a step back.
+    and none that would delete the last backup from before a step back. That of a former manager takes no snapshots any more.
     """
     is_calm = all(action.housekeeping for action in view.running.values()) and not is_before_first_snapshot(view)
     knows_updates = not awaits_images(view)  # only the images tell whether one is unfinished
@@ -68,7 +68,7 @@ def safeguards_job(view: ClusterView, host: HostView) -> Job:
         is_fetching = any(each.name == host.name for each in _fetching_workers(view))
         return Job(SAFEGUARDS_JOB, _digest(view, host), SetSafeguards(fetch=fetch_of(view, host)), timeout=60) if is_fetching else REMOVAL
     records = _records(view, view.state) if _keeps_records(view) else ""
-    op = SetSafeguards(records, _schedule(view, host), offer_of(view) if _offers(view, host) else None)
+    op = SetSafeguards(records, _schedule(view, host), offer_of(view, host) if _offers(view, host) else None)
     return Job(SAFEGUARDS_JOB, _digest(view, host), op, timeout=60)
 
 
@@ -87,13 +87,14 @@ def _digest(view: ClusterView, host: HostView) -> str:
 
 
 def _urgent_part(view: ClusterView, host: HostView) -> str:
-    """Return the digest of the keys in new backups, or one for a cluster without backups. A worker's covers the latest step back too."""
+    """Return a digest of the keys in new backups, if there are any, and of the manager or, for a worker, the latest step back."""
     keys = keys_digest(view.pki) if keeps_copies(view) else "0" * len(keys_digest(view.pki))
-    return keys if host.is_control_plane else digest(keys, repr(view.state.steps_back[-1:]))[: len(keys)]
+    more = view.state.current_generation.manager if host.is_control_plane else repr(view.state.steps_back[-1:])
+    return digest(keys, more)[: len(keys)]
 
 
 def _has_harmful_timer(view: ClusterView, host: HostView) -> bool:
-    """Return whether the host has a timer from before the keys have changed, backups were turned on or off, or etcd has gone back."""
+    """Return whether the host has a timer from before the keys or the manager have changed, backups were turned on or off, or etcd has gone back."""
     last = host.last_run(SAFEGUARDS_JOB)
     return last is not None and last.digest != REMOVAL.digest and not last.digest.endswith(_urgent_part(view, host))
 
@@ -153,7 +154,10 @@ def _has_current_safeguards(view: ClusterView, host: HostView) -> bool:
 
 
 def _schedule(view: ClusterView, host: HostView) -> SnapshotSchedule:
-    """Return the schedule of the host's timer. Each host has its own offset, so that they take turns."""
+    """Return the schedule of the host's timer. Each host has its own offset, so that they take turns.
+
+    A manager copies only the snapshots of the first host, so only that one stands in for it. The workers would fetch those of the others too.
+    """
     settings = view.spec.etcd.snapshots
     interval = int(duration(settings.interval).total_seconds())
     tick = 600 if interval >= 3600 else 60
@@ -173,4 +177,5 @@ def _schedule(view: ClusterView, host: HostView) -> SnapshotSchedule:
         spared_until=spared_until(view, host),
         reserve_mib=reserve_mib(view, host.name),
         lead=OPERATORS_LEAD if view.by_operator else 0,
+        offers_all=any(first.name == host.name for first in offering_hosts(view)[:1]),
     )

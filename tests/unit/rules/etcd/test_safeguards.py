@@ -6,11 +6,13 @@ from sealcluster.api.remedies import ManagedBy
 from sealcluster.core.journal_steps import UPGRADE_JOB
 from sealcluster.core.paths import SNAPSHOT_TIMER
 from sealcluster.core.plan import Action
+from sealcluster.core.records.generation import Generation
 from sealcluster.core.state.registry import RegistryTls
 from sealcluster.rules.etcd.copies_by_hosts import NEEDS_MANAGER, timer_warnings
 from sealcluster.rules.etcd.safeguards import REMOVAL, due_safeguards, hosts_needing_safeguards, safeguards_job
-from sealcluster.rules.etcd.snapshots import SCHEDULED_JOB, TAKE_FIRST, TIMER_JOB
+from sealcluster.rules.etcd.snapshots import KEYS_JOB, SCHEDULED_JOB, TAKE_FIRST, TIMER_JOB
 from sealcluster.rules.names import SAFEGUARDS_JOB
+from sealcluster.rules.records.generations import keys_digest
 from sealcluster.rules.registry import registry_tls
 from tables import table
 from unit.core.situations import (
@@ -95,7 +97,7 @@ def test_which_hosts_get_the_timer_and_the_records(situation, names):
         "an hourly snapshot": (spec(etcd={"snapshots": {"interval": "1h"}}), (3600, 600, 200, 0)),
         "a shorter interval": (spec(etcd={"snapshots": {"interval": "59m"}}), (3540, 60, 20, 0)),
         "a paused cluster": (PAUSED, (21600, 600, 200, 0)),
-        "an operator goes first": (INSIDE, (21600, 600, 200, 600)),
+        "an operator goes first": (INSIDE, (21600, 600, 200, 120)),
     },
 )
 def test_the_second_of_three_hosts_checks_a_third_of_a_tick_later(situation, timing):
@@ -145,6 +147,7 @@ def test_which_workers_fetch_backups(situation, changes):
         "only a worker has the former keys": ([ALL_SET, having(pki=ACCEPTED), set_up("m1 m2 m3 w1")], "w2"),
         "backups are turned off": ([ALL_SET, OFF], "m1 m2 m3 w1 w2"),
         "etcd has gone back, so a backup must be spared": ([ALL_SET, state(steps_back=(1.0,))], "w1 w2"),
+        "the timers of a former manager have stopped": ([ALL_SET, state(generation=str(Generation(9, "another")))], "m1 m2 m3"),
         "an operator sets them at once": ([OUTSIDE, wanted(image())], "m1 m2 m3 w1 w2"),
         "it does not know the images yet": (OUTSIDE, ""),
         "something else has failed meanwhile": ([OUTSIDE, failed("backups/w1/copy")], ""),
@@ -156,6 +159,31 @@ def test_which_workers_fetch_backups(situation, changes):
 )
 def test_which_safeguards_do_not_wait_for_the_end_of_a_command(situation, names):
     assert names_of(due_safeguards(cluster(WITH_WORKERS, situation))) == names
+
+
+ALL_OFFER = [host_spec(name, roles=["control-plane", "registry"]) for name in CONTROL_PLANE.split()]
+
+
+@table(
+    "situation, names",
+    {
+        "the workers have the newest snapshot": (holding("w1 w2", 100), ""),
+        "one of them lacks it": ([holding("w1", 100), holding("w2", 99)], "m1"),
+        "the cluster was paused before the copy": ([holding("w1 w2", 99), PAUSED], "m1"),
+        "no worker answers": (unreachable("w1 w2 w3"), "m1"),
+        "it is from before the keys have changed": ([holding("w1 w2", 99), having(pki=ACCEPTED)], ""),
+        "it was taken for the new keys": ([holding("w1 w2", 99), having(pki=ACCEPTED), ran("m1", KEYS_JOB, keys_digest(ACCEPTED))], "m1"),
+    },
+)
+def test_which_timers_offer_the_snapshot_that_their_host_has_already(situation, names):
+    view = cluster(WITH_WORKERS, ALL_OFFER, situation)
+    assert names_of(host for host in view.control_plane if not safeguards_job(view, host).op.offer.settled) == names
+
+
+@table("situation, names", {"all is well": ([], "m1"), "the first one leaves": (removed("m1"), "m2"), "backups are off": (OFF, "")})
+def test_only_one_timer_offers_the_snapshots_of_a_manager(situation, names):
+    view = cluster(WITH_WORKERS, ALL_OFFER, situation)
+    assert names_of(host for host in view.control_plane if safeguards_job(view, host).op.schedule.offers_all) == names
 
 
 def test_a_name_is_signed_for_the_series_of_each_worker_and_the_backup_before_a_step_back_is_spared():

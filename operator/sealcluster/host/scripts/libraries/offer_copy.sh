@@ -2,6 +2,19 @@
 # The manifest carries the signed lines, so a worker learns with one small request whether there is something new.
 # Uses: base op snapshot store retention offered_copy
 # Variables: tree repository file_prefix all_series members about listing own_keys reserve_mib
+v2=$tree/docker/registry/v2
+own=$v2/repositories/$repository
+
+# place_of <digest>: prints the directory of that blob.
+place_of() {
+	printf '%s\n' "$v2/blobs/sha256/${1%"${1#??}"}/$1"
+}
+
+# is_offered <number of a snapshot>: does the manifest behind the tag name it?
+is_offered() {
+	read -r taken revision _ <"$snapshots/$1.proof" && tagged=$(cat "$R$own/_manifests/tags/newest/current/link" 2>/dev/null) &&
+		grep -q -s -F -e "-$taken-$revision-" "$R$(place_of "${tagged#sha256:}")/data"
+}
 
 # Makes the user's own keys for Secrets a member of the archive. Without that file, a snapshot is still worth saving.
 add_own_keys() {
@@ -34,7 +47,7 @@ signed_line() {
 # add_blob <file> <directory of its link in the repository>: moves the file into the registry. Sets `blob` to its digest.
 add_blob() {
 	blob=$(digest_of "$1") || return 1
-	blob_path=$v2/blobs/sha256/${blob%"${blob#??}"}/$blob
+	blob_path=$(place_of "$blob")
 	printf '%s\n' "$blob_path" >>"$offered_paths" && sync "$offered_paths" "$1" &&
 		mkdir -p "$R$blob_path" && mv "$1" "$R$blob_path/data" && add_link "$2/sha256/$blob"
 }
@@ -71,8 +84,6 @@ check_members() {
 # offer_copy <number of a snapshot>: the former offer goes first, so that only one takes room.
 offer_copy() {
 	doing='offering a backup to the workers'
-	v2=$tree/docker/registry/v2
-	own=$v2/repositories/$repository
 	command -v openssl >/dev/null 2>&1 || fail "$doing: openssl is missing" 69
 	[ -d "$R$v2" ] || fail "$doing: the registry's content is missing in $tree" 66
 	read -r taken revision size of_version <"$snapshots/$1.proof" || fail "$doing: the snapshot $1 is gone" 66

@@ -1,8 +1,8 @@
-# Takes a snapshot of etcd if one is due, and offers a backup of it to the workers. A systemd timer runs it on the control-plane hosts.
+# Takes a snapshot of etcd if one is due, and offers a backup of the newest one to the workers. A systemd timer runs it on the control-plane hosts.
 # It runs as a job like those of SealCluster, with a directory and entries in the journal, so that commands see it and wait for it.
 # Uses: base journal op take_snapshot offer_copy timer
-# Inputs: R cluster manager interval lead keep version spared spared_until reserve_mib
-# Inputs: tree repository file_prefix all_series members about listing own_keys
+# Inputs: R cluster manager interval tick lead offers_all keep version spared spared_until reserve_mib
+# Inputs: tree repository file_prefix all_series members about listing own_keys settled
 export LC_ALL=C
 umask 077
 step=etcd-snapshot-timer
@@ -28,18 +28,32 @@ is_busy() {
 	return 1
 }
 
-# A time in the future comes from a clock that was wrong. The half minute keeps the schedule from slipping by a tick each time.
-# An operator goes first, until it has missed its turn.
+# Sets `left` to the seconds until the next snapshot. An operator goes first, until it has missed its turn. Without one, the last tick within the
+# interval takes it. The half minute allows for ticks that are not exact. A time in the future comes from a clock that was wrong.
 is_due() {
 	read -r last _ 2>/dev/null <"$snapshots/$(numbers | head -n 1).proof" && number "$last" || return 0
 	age=$(($(date +%s) - last))
 	[ "$(latest_entries | awk 'END { print $4 }')" != "$step" ] || lead=0
-	[ "$age" -lt -30 ] || [ "$age" -ge $((interval + lead - 30)) ]
+	left=$((interval + lead - age))
+	[ "$age" -lt -30 ] || [ "$left" -le $((lead ? 30 : tick - 30)) ]
 }
 
-# Is the newest snapshot one of the timer that it has yet to offer? Managers copy their own.
+# Prints who has taken the newest snapshot: `timer` or `manager`. Prints nothing if the member has got other data since.
+taker() {
+	latest_entries | awk -v step="$step" '
+		$4 ~ /^(etcd-restore|etcd-restore-start|etcd-replace-start|kubeadm-init|kubeadm-join)$/ { who = "" }
+		$4 ~ /^etcd-snapshot/ && $3 == "done" { who = "manager" }
+		$4 == step { who = "timer" }
+		END { print who }'
+}
+
+# Is the newest snapshot yet to be offered? A manager may have ended before it copied its own. Sets `taken_by`.
 owes_copy() {
-	[ -n "$tree" ] && read -r owed 2>/dev/null <"$S/unoffered" && [ "$owed" = "$(numbers | head -n 1)" ]
+	[ -n "$tree" ] || return 1
+	taken_by=$(taker)
+	owed=$(numbers | head -n 1)
+	[ "$taken_by" = timer ] || { [ "$taken_by" = manager ] && [ -n "$offers_all" ]; } || return 1
+	[ "$owed" != "$settled" ] && ! is_offered "$owed"
 }
 
 # Sets `version` and `spared`. A command that was interrupted in an update has not told the timer of it.
@@ -54,11 +68,14 @@ follow_updates() {
 	done
 }
 
+# Only offering a manager's snapshot is no job that managers see, or they would take it for a sign that they were missed. Their jobs wait for it too.
 begin_job() {
 	attempt=$(latest_entries | awk -v step="$step" '$4 == step { last = $6 } END { print last + 1 }')
 	d=$S/jobs/$step-$digest-$attempt
 	rm -rf "$S/jobs/$step-$digest-"*
-	mkdir -p "$d/began" && command exec 9>"$d/lock" && flock 9 && printf '%s %s %s\n' "$step" "$digest" "$attempt" >"$d/id" || return 1
+	mkdir -p "$d/began" && command exec 9>"$d/lock" && flock 9 || return 1
+	[ -n "$is_job" ] || return 0
+	printf '%s %s %s\n' "$step" "$digest" "$attempt" >"$d/id" || return 1
 	compact
 	journal started -
 }
@@ -66,8 +83,16 @@ begin_job() {
 is_ours || exit 0
 due=1
 is_due || due=''
+# The operator's turn ends before the next tick. It may replace or remove this script meanwhile.
+if [ -z "$due" ] && [ "$lead" != 0 ] && [ "$left" -le "$tick" ] && [ $# = 0 ]; then
+	sleep "$left"
+	[ -e "$0" ] || exit 0
+	exec sh "$0" again
+fi
 [ -n "$due" ] || owes_copy || exit 0
 take_lock 10 && is_ours && ! is_busy || exit 0
+is_job=1
+[ -n "$due" ] || [ "$taken_by" = timer ] || is_job=''
 follow_updates
 begin_job || fail "taking a snapshot of etcd: writing to $S failed: $(disk_usage "$S")" 73
 release_lock
@@ -77,17 +102,16 @@ release_lock
 		# Copies of data that no longer change must not displace older snapshots.
 		output=$(etcdctl_here get health 2>&1) || fail "$doing: its member is not healthy: $(reason "$output")" 69
 		take_snapshot
-		[ -z "$tree" ] || replace "$S/unoffered" "$(numbers | head -n 1)" || fail "$doing: writing to $S failed: $(disk_usage "$S")"
 	fi
-	owes_copy || exit 0
+	[ -n "$tree" ] || exit 0
 	yield_to_etcd
-	offer_copy "$owed" && rm -f "$S/unoffered"
+	offer_copy "$(numbers | head -n 1)"
 ) >"$d/log" 2>&1 9>&-
 rc=$?
 note_result "$rc" "$(tail -n 1 "$d/log")"
 state=failed
 [ "$rc" != 0 ] || state='done'
-if is_ours && take_lock 120; then journal "$state" "$rc"; fi
+if [ -n "$is_job" ] && is_ours && take_lock 120; then journal "$state" "$rc"; fi
 printf '%s 0\n' "$rc" >"$d/rc"
 cat "$d/log"
 exit "$rc"
