@@ -264,7 +264,7 @@ def refuse_handover(cluster: SealCluster, last: Comparison, stored: Texts) -> No
 
 def without_manager(name: str, why: str) -> tuple[str, str]:
     """Return the warning for a cluster that is to manage itself and does not, and its remedy."""
-    text = f"warning: {name} is not handed over to its operator: {why}; until then, only commands repair it, renew and back it up"
+    text = f"warning: {name} is not handed over to its operator: {why}; until then, only commands repair it and renew its certificates"
     return text, f"when the cause is gone, run `sealcluster retry {name}`"
 
 
