@@ -25,7 +25,7 @@ NOT_RUN_HERE = {
     "needs other hardware": "arch cpu memory systemd",
     "changes the kernel, which the host shares": "cgroup cgroup-controllers clock clock-signer kernel kernel-modules namespaces swap "
     "container-sysctls",
-    "installs packages, as in test_install_packages.py": "kubeadm-tools tools",
+    "installs packages, as in test_install_packages.py": "backup-tools kubeadm-tools tools",
     "removes a package, and needs a running systemd": "runtime",
     "edits the spec or an image": "address address-unique control-plane-address control-plane-odd declarations kubelet-settings "
     "custom-ca endpoint-domain endpoint-vip kubeadm-ignores load-balancer-image name shared-resolver variables",

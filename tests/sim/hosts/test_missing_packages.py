@@ -15,13 +15,15 @@ TAR = frozenset({"tar"})
 
 
 def test_a_command_that_only_the_image_names_is_installed_before_the_claim():
+    """So is openssl, which only the backups need."""
+
     async def scenario(sim):
         built = catalog.rootfs(ROOTFS)
         sim.images.add(replace(built, info=replace(built.info, labels={**built.info.labels, needs.COMMANDS: "iscsiadm"})))
-        sim.machine("w1").hardware.tools_missing = frozenset({"iscsiadm", "zfs"})
+        sim.machine("w1").hardware.tools_missing = frozenset({"iscsiadm", "openssl", "zfs"})
         await sim.settled()
         assert sim.machine("w1").hardware.tools_missing == {"zfs"}
-        assert [line.partition("w1: ")[2] for line in sim.model.ledger.trace if ": install " in line] == ["install open-iscsi"]
+        assert [line.partition("w1: ")[2] for line in sim.model.ledger.trace if ": install " in line] == ["install open-iscsi openssl"]
         await sim.assert_new_operator_is_idle()
 
     simulate(cluster("m1", "w1", installPackages=True), scenario)

@@ -222,7 +222,6 @@ class Machine:
     """True: other hosts that download parts from it get something else."""
     jobs: JobTable = field(default_factory=JobTable)
     lacks_curl: bool = False
-    lacks_openssl: bool = False
     registry: Registry = field(default_factory=Registry)
     manifest_copies: dict[str, bytes] = field(default_factory=dict)
     """Copies of the control plane's static pods as kubeadm wrote them."""

@@ -160,7 +160,7 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         data=data_markers.observe(machine, query.volumes) if query.registry else DataFacts(),
         mounts=data_disks.observe(machine, query, now),
         lacks_curl=machine.lacks_curl,
-        lacks_openssl=machine.lacks_openssl,
+        lacks_openssl="openssl" in machine.hardware.tools_missing,
         timer_failure=machine.timer_failure,
         registry_empty=bool(query.registry) and _lacks_images(machine, query.registry),
         pod_crashes=_pod_crashes(model, machine, query),

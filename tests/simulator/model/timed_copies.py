@@ -58,7 +58,7 @@ async def offer_copy(run: Execution, reserve_mib: int) -> None:
     """Replace the backup in the machine's registry with one of its newest snapshot."""
     machine, offer, doing = run.machine, run.machine.copy_offer, "offering a backup to the workers"
     assert offer is not None
-    if machine.lacks_openssl:
+    if "openssl" in machine.hardware.tools_missing:
         raise Failed(69, f"{doing}: openssl is missing")
     if offer.tree not in machine.registry.trees:
         raise Failed(66, f"{doing}: the registry's content is missing in {offer.tree}")
@@ -90,7 +90,7 @@ async def keep_fetching(model: Model, machine: Machine, fetch: CopyFetch) -> Non
 def _renew(run: Execution, fetch: CopyFetch) -> bool:
     """Store the newest copy on offer if it is newer than all here. Returns whether all registries have answered."""
     machine = run.machine
-    if machine.lacks_openssl:
+    if "openssl" in machine.hardware.tools_missing:
         raise Failed(1, "openssl is missing")
     newest = next((each.order for each in copies_in(machine.backups) if each.key_id == fetch.key_id), (0, 0, 0.0))
     offers: dict[str, tuple[bytes, float]] = {}

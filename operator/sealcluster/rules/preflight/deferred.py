@@ -20,7 +20,7 @@ _SUPPLIED_BY_SCRIPTS = frozenset(
         *("swap", "container-kmsg", "container-kubelet", "leftover-flags", "leftover-drop-ins"),
         *("kernel", "kernel-modules", "kernel-modules-forbidden", "namespaces", "cgroup", "cgroup-controllers"),
         *("ipvs-kube-proxy", "ipvs-lvscare", "pod-resolver", "shared-resolver", "service-route", "route-ipv6"),
-        *("tools", "kubeadm-tools"),
+        *("tools", "kubeadm-tools", "backup-tools"),
     }
 )
 """The IDs of the checks that say nothing about whose the machine is. Every other one prevents the claim, and so does a new one."""

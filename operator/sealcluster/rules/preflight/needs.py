@@ -1,4 +1,4 @@
-"""Preflight checks of what later steps need: kubeadm, the kubelet, the workers' load balancer, and the cleaning.
+"""Preflight checks of what later steps need: kubeadm, the kubelet, the workers' load balancer, the backups, and the cleaning.
 
 Each adds a line to the report only if it has found something.
 """
@@ -16,6 +16,7 @@ from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.paths import ETCD_MANIFEST
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
+from sealcluster.rules.etcd.backup_copies import keeps_copies
 from sealcluster.rules.hosts.ownership import ours
 from sealcluster.rules.kubeadm.kubelet_settings import effective_setting, settings_error
 from sealcluster.rules.network.load_balancer import HAPROXY, balancer
@@ -60,6 +61,22 @@ def _check_kubeadm_tools(view: ClusterView, host: HostView, facts: HostFacts) ->
             value=" ".join(missing),
             message=f"{kubeadm} needs commands that are missing: {', '.join(missing)}",
             remedy=how_to_install(missing, facts),
+        )
+
+
+def _check_backup_tools(view: ClusterView, host: HostView, facts: HostFacts) -> Iterator[Check]:
+    """Check that a new host has openssl, with which the timers renew the backups. Any host may come to offer or keep them.
+
+    A host that serves already is not held up: the status warns of it.
+    """
+    if facts.lacks_openssl and keeps_copies(view) and host.is_blank and not view.adopted:
+        yield Check(
+            host.name,
+            "backup-tools",
+            ok=False,
+            value="openssl",
+            message="the hosts need a command that is missing to renew the backups: openssl",
+            remedy=how_to_install(["openssl"], facts),
         )
 
 
@@ -264,6 +281,7 @@ LATER_NEEDS = (
     _check_journal,
     _check_dual_stack,
     _check_kubeadm_tools,
+    _check_backup_tools,
     _check_ignored_checks,
     _check_swap,
     _check_kubelet_settings,

@@ -9,7 +9,7 @@ from sealcluster.rules.preflight.commands import module_package, package_manager
 from sealcluster.rules.preflight.report_line import CLUSTER, Check
 from sealcluster.rules.preflight.system import NOT_ASKED
 
-_COMMAND_CHECKS = ("tools", "kubeadm-tools")
+_COMMAND_CHECKS = ("tools", "kubeadm-tools", "backup-tools")
 """The IDs of the checks whose value lists missing commands."""
 _MODULE_CHECK = "kernel-modules"
 """The ID of the check whose value lists missing kernel modules."""

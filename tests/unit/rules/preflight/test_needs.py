@@ -8,6 +8,7 @@ from sealcluster.core.facts import Owner
 from sealcluster.host import linux
 from sealcluster.rules.preflight.checks import preflight
 from simulator.model import catalog
+from unit.core import situations
 from unit.core.views import CLUSTER_ID, facts, host, spec, view
 
 
@@ -43,6 +44,14 @@ def test_a_command_that_the_image_brings_or_kubeadm_is_told_to_ignore_is_not_nee
 
 def test_a_missing_command_is_a_warning_while_the_version_is_unknown():
     assert not failed(tools_missing=frozenset({"iptables"}))["kubeadm-tools"].blocks
+
+
+def test_only_a_new_host_of_a_cluster_with_backups_must_have_openssl():
+    assert failed(lacks_openssl=True)["backup-tools"].blocks
+    assert failed(settings={"etcd": {"automaticBackups": False}}, lacks_openssl=True) == {}
+    assert failed(lacks_openssl=True, owner=Owner(CLUSTER_ID, "w1")) == {}
+    adopted = situations.cluster(situations.ADOPTED, situations.facts("w1", lacks_openssl=True, owner=None))
+    assert "backup-tools" not in {check.id for check in preflight(adopted)}
 
 
 def test_swap_is_a_warning_unless_the_kubelet_accepts_it():
