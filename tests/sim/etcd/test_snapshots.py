@@ -36,7 +36,7 @@ def test_snapshots_are_taken_by_schedule_and_the_oldest_are_deleted():
         await sim.settled()
         sim.work()
         disturbed, busy = disturbances(sim), []
-        sim.each.append(lambda _: busy.append(sum(m.jobs.running() != [] for m in sim.model.machines.values())))
+        sim.each.append(lambda _: busy.append(sum(any(run.is_listed for run in m.jobs.running()) for m in sim.model.machines.values())))
         await asyncio.sleep(6 * MINUTE)
         assert sim.work() == {}, "an operator that has just started takes none"
         await asyncio.sleep(6 * MINUTE)
