@@ -16,7 +16,6 @@ from sealcluster.core.journal_steps import INIT_JOB, JOIN_JOB
 from sealcluster.core.paths import ETCD_MANIFEST
 from sealcluster.core.view import ClusterView
 from sealcluster.render.kubeadm.inputs import kubernetes_minor
-from sealcluster.rules.etcd.backup_copies import keeps_copies
 from sealcluster.rules.hosts.ownership import ours
 from sealcluster.rules.kubeadm.kubelet_settings import effective_setting, settings_error
 from sealcluster.rules.network.load_balancer import HAPROXY, balancer
@@ -69,7 +68,8 @@ def _check_backup_tools(view: ClusterView, host: HostView, facts: HostFacts) -> 
 
     A host that serves already is not held up: the status warns of it.
     """
-    if facts.lacks_openssl and keeps_copies(view) and host.is_blank and not view.adopted:
+    keeps_backups = view.spec.etcd.automatic_backups is not False
+    if facts.lacks_openssl and keeps_backups and host.is_blank and not view.adopted:
         yield Check(
             host.name,
             "backup-tools",
