@@ -1431,12 +1431,14 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   init:
-                    description: 'InitConfiguration of kubeadm, for the first control-plane host. Cannot be changed once the
-                      cluster is initialised: only kubeadm init uses it.'
+                    description: InitConfiguration of kubeadm, for the first control-plane host. Once the cluster is initialised,
+                      only nodeRegistration.kubeletExtraArgs and patches can be changed, which restarts that host's kubelet.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   join:
-                    description: JoinConfiguration of kubeadm, for all other hosts. A change applies to hosts that join later.
+                    description: JoinConfiguration of kubeadm, for all other hosts. A change of nodeRegistration.kubeletExtraArgs
+                      or patches restarts the kubelet on one host after another. New taints, and flags that a joined host
+                      cannot follow, are refused. The other fields only steer a join.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   kubelet:

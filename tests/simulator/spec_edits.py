@@ -42,6 +42,9 @@ def _key(name: str, key: str = "text") -> dict[str, str]:
     return {"name": name, "key": key}
 
 
+_KUBELET_FLAGS = [{"nodeRegistration": {"kubeletExtraArgs": flags}} for flags in ({"v": "2"}, {"max-pods": "90"})]
+
+
 def _flags(component: str, **flags: str) -> dict[str, Any]:
     return {component: {"extraArgs": {name.replace("_", "-"): value for name, value in flags.items()}}}
 
@@ -115,8 +118,9 @@ VALUES: Mapping[str, Sequence[Any]] = {
         {"etcd": {"local": {"serverCertSANs": ["etcd.example"]}}},
         {"apiServer": {"certSANs": ["kubeadm.example"]}},
     ],
-    "kubeadm.join": [{"nodeRegistration": {"ignorePreflightErrors": ["Mem"]}}],
-    "kubeadm.kubelet": [{"maxPods": 200}, {"serializeImagePulls": False}, {"serverTLSBootstrap": True}],
+    "kubeadm.init": _KUBELET_FLAGS,
+    "kubeadm.join": [{"nodeRegistration": {"ignorePreflightErrors": ["Mem"]}}, *_KUBELET_FLAGS],
+    "kubeadm.kubelet": [{"maxPods": 200}, {"serializeImagePulls": False}, {"serverTLSBootstrap": True}, {"clusterDNS": ["169.254.20.10"]}],
     "kubeadm.kubeProxy": [{"metricsBindAddress": "0.0.0.0:10249"}],
     "apiServer.authenticationFrom": _sources("authentication"),
     "apiServer.auditPolicyFrom": _sources("audit"),
@@ -194,7 +198,6 @@ UNVARIED: Mapping[str, str] = {
     "endpoint.port": "it is immutable, and the model's API servers have one port",
     "registry.domain": "it is immutable, and the model's images name one registry",
     "registry.port": "it is immutable, and the model's images name one registry",
-    "kubeadm.init": "only kubeadm init reads it, so a change is refused",
     "rollout.gates": "they only delay drains, and need objects, as in tests/sim/storage",
     "rollout.approval": "it only delays updates; paths.py withholds an approval as one of its obstacles",
     "paused": "it only delays changes",

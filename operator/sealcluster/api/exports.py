@@ -117,5 +117,5 @@ from sealcluster.api.status import SnapshotStatus as SnapshotStatus
 from sealcluster.api.validation.immutable_fields import made_from as made_from
 from sealcluster.api.validation.immutable_fields import settings as settings
 from sealcluster.api.validation.immutable_fields import validate_change as validate_change
-from sealcluster.api.validation.immutable_fields import with_tunable_etcd as with_tunable_etcd
+from sealcluster.api.validation.immutable_fields import without_changeable_parts as without_changeable_parts
 from sealcluster.api.validation.spec import validate as validate

@@ -35,11 +35,12 @@ class KubeadmDocuments(ApiModel):
     and listen-metrics-urls."""
 
     init: Document = Field(default={})
-    """InitConfiguration of kubeadm, for the first control-plane host. Cannot be changed once the cluster is initialised: only kubeadm
-    init uses it."""
+    """InitConfiguration of kubeadm, for the first control-plane host. Once the cluster is initialised, only
+    nodeRegistration.kubeletExtraArgs and patches can be changed, which restarts that host's kubelet."""
 
     join: Document = Field(default={})
-    """JoinConfiguration of kubeadm, for all other hosts. A change applies to hosts that join later."""
+    """JoinConfiguration of kubeadm, for all other hosts. A change of nodeRegistration.kubeletExtraArgs or patches restarts
+    the kubelet on one host after another. New taints, and flags that a joined host cannot follow, are refused. The other fields only steer a join."""
 
     kubelet: Document = Field(default={})
     """KubeletConfiguration for all hosts. A change restarts the kubelet on one host after another. A host is drained first if

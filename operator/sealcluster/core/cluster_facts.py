@@ -117,6 +117,16 @@ class HostAnswer(Enum):
 
 
 @dataclass(frozen=True, slots=True)
+class HandEdits:
+    """The fields that somebody has set in objects which kubeadm writes anew."""
+
+    dns: tuple[str, ...] = ()
+    """In CoreDNS's Deployment."""
+    proxy: tuple[str, ...] = ()
+    """In the settings in kube-proxy's ConfigMap."""
+
+
+@dataclass(frozen=True, slots=True)
 class ClusterFacts:
     """Observation of the new cluster through its API. `reachable` is False if no API server answered."""
 
@@ -150,6 +160,8 @@ class ClusterFacts:
     """By host. Only observed for the first few silent hosts with a stale Node."""
     stored_settings: tuple[Setting, ...] | None = None
     """Flags and feature gates in kubeadm's ConfigMaps, except for the defaults. Only observed before an upgrade."""
+    hand_edits: HandEdits = HandEdits()
+    """Only observed while an upgrade or other settings lie ahead of a control-plane host."""
     unbound_volumes: frozenset[str] = frozenset()
     """Those volumes of `StateRecord.lost_claims` that have lost their claim."""
     kubeadm_version: str = ""

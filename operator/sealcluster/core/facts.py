@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from sealcluster.api.registration import Registration
 from sealcluster.core.etcd.data_identity import DataMark
 from sealcluster.core.images.image_content import ContentFacts
 from sealcluster.core.images.needs import Needs
@@ -363,6 +364,8 @@ class HostFacts:
     """Its second address, with dual stack."""
     kubelet_flags: str = ""
     """The flags that kubeadm has written for the kubelet, separated by spaces."""
+    registration: Registration | None = None
+    """The flags and patches that the spec has last given it; None: an earlier release or another tool has set it up."""
     kubelet_patch: str = ""
     """What the host has of `spec.hosts[].kubelet`, as JSON; empty: nothing."""
     has_protection_mark: bool = False

@@ -226,6 +226,11 @@ class HostView:
         return Activity.MAINTENANCE in self.activities
 
     @property
+    def kubeadm_document(self) -> str:
+        """The document in `spec.kubeadm` that a joined host follows: ``init`` if it ran `kubeadm init` and has not joined since, otherwise ``join``."""
+        return "init" if self.facts is not None and self.facts.after(INIT_JOB, JOIN_JOB) else "join"
+
+    @property
     def kubelet_text(self) -> str:
         """The host's own kubelet settings as JSON; empty if it has none. A host that was removed from the spec keeps those that it has."""
         if self.spec is not None:

@@ -12,6 +12,7 @@ from sealcluster.core.state import StateRecord
 from sealcluster.engine.ports import Desired
 from sealcluster.engine.records.state_store import with_recorded_subnets
 from sealcluster.rules.add_ons.single_network import refused_networks
+from sealcluster.rules.kubeadm.kubelet_flags import refused_registrations
 from sealcluster.rules.records.running_spec import accepted_spec
 from sealcluster.rules.removal.removal_approval import missing_removal_approval, refused_removals, unapproved_removal
 
@@ -22,7 +23,8 @@ def with_acceptable_spec(desired: Desired, state: StateRecord, out_of_reach: Con
     # Behind a refused spec stands the last valid one, which may still be waiting. An approval cannot be meant for it any more.
     annotations = {} if desired.refused else desired.annotations
     removal = None
-    if errors := refused_removals(state, desired.spec, annotations, out_of_reach) or refused_networks(state, desired.spec):
+    errors = refused_removals(state, desired.spec, annotations, out_of_reach) or refused_networks(state, desired.spec)
+    if errors := errors or refused_registrations(state, desired.spec):
         problem = Problem(errors[0].reason, f"{errors[0]}; the previous spec stays in force", cluster=True)
     elif removal := unapproved_removal(state, desired.spec, annotations, desired.removal_approval, out_of_reach, now):
         problem = missing_removal_approval(removal, desired.name, desired.namespace, desired.managed_by)

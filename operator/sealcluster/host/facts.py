@@ -8,6 +8,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 
 from sealcluster.api.hosts import MAX_KUBELET_SETTINGS
+from sealcluster.api.registration import Registration
 from sealcluster.api.scalars import is_ipv4
 from sealcluster.core.facts import ContainerLimits, HostFacts, ManagedFile
 from sealcluster.core.images.needs import POD_DATA, USUAL
@@ -170,6 +171,7 @@ def parse_facts(output: bytes, nonce: str, query: FactsQuery, sent: float, start
         node_address=host_records.node_address(texts.get("kubelet-flags", "")),
         node_ipv6=host_records.node_ipv6(texts.get("kubelet-flags", "")),
         kubelet_flags=host_records.kubelet_flags(texts.get("kubelet-flags", "")),
+        registration=Registration.parse(texts.get("registration", "")),
         kubelet_patch=texts.get("kubelet-patch", "").strip()[:MAX_KUBELET_SETTINGS],
         lacks_curl="no-curl" in raw,
         lacks_openssl="no-openssl" in raw,

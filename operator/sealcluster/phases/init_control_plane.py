@@ -183,6 +183,7 @@ class InitControlPlane(Phase):
             patches=patches_directory(inputs, init=True),
             kubelet=kubelet_patches(view, host),
             etcd_image=etcd_image,
+            registration=view.updates.registrations["init"].text,
         )
         job = Job(INIT_JOB, init_digest(view.state.cluster_id, attempt), op, timeout=900)
         await context.executor.run(host.name, job, reason=Reason.KUBEADM_INIT_FAILED)

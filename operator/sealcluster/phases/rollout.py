@@ -68,6 +68,7 @@ from sealcluster.rules.hosts.operating_system import (
     reboot_job,
 )
 from sealcluster.rules.kubeadm.kubeadm_inputs import has_trial
+from sealcluster.rules.kubeadm.kubelet_flags import changed_options
 from sealcluster.rules.kubeadm.kubernetes_versions import describe_versions_ahead, needs_kubeadm, next_intermediate, stages
 from sealcluster.rules.names import REACHABLE_API_SERVER, running_job
 from sealcluster.rules.network.control_plane_address import address_job, service_runs
@@ -524,7 +525,8 @@ def _reason_for_update(view: ClusterView, host: HostView) -> str:
     if begins_with_drain(view, host):
         fields = ", ".join(narrowing_settings(view, host))
         return reason_for_os_work(view, host) or f"its pods may not fit the kubelet's new settings: {fields}"
-    return "it has other settings than the spec's"
+    options = ", ".join(changed_options(view, host))
+    return f"it has other settings than the spec's{f': {options}' if options else ''}"
 
 
 def _reason_not_to_uncordon(view: ClusterView, host: HostView) -> Wait | None:

@@ -45,7 +45,7 @@ class Documents:
     def of(cls, inputs: ClusterInputs) -> Documents:
         """Render them, with the values that kubeadm derives. Raises FieldError."""
         _, cluster, kubelet, kube_proxy = init_documents(inputs, NodeInputs("node", "203.0.113.1"))
-        dns = {"clusterDNS": [str(ipaddress.ip_network(inputs.service_subnet)[10])], "clusterDomain": inputs.dns_domain}
+        dns = {"clusterDNS": [str(ipaddress.ip_network(inputs.service_subnet.partition(",")[0])[10])], "clusterDomain": inputs.dns_domain}
         return cls(cluster, dns | kubelet | {"cgroupDriver": "systemd"}, {"clusterCIDR": inputs.pod_subnet} | kube_proxy, inputs)
 
     def of_host(self, kubelet: Mapping[str, Any]) -> Documents:
@@ -55,11 +55,14 @@ class Documents:
 
 def stored_changes(inspection: HostInspection, then: Documents) -> Iterator[Change]:
     """Yield the changes of what the cluster stores for kubeadm and for kube-proxy. Raises FieldError."""
-    chosen, proxy = then.inputs.user_documents, foreign.stored(inspection, "kubeProxy")
-    yield from _changes("kubeadm", foreign.stored(inspection, "cluster"), then.cluster, chosen.cluster, _CLUSTER)
-    yield from _changes(
-        "kube-proxy", proxy and {**proxy, "mode": proxy.get("mode") or "iptables"}, then.kube_proxy, chosen.kube_proxy, _KUBE_PROXY
-    )
+    yield from _changes("kubeadm", foreign.stored(inspection, "cluster"), then.cluster, then.inputs.user_documents.cluster, _CLUSTER)
+    yield from kube_proxy_changes(foreign.stored(inspection, "kubeProxy"), then)
+
+
+def kube_proxy_changes(stored: Document, then: Documents) -> Iterator[Change]:
+    """Yield the changes of the settings in kube-proxy's ConfigMap."""
+    now = stored and {**stored, "mode": stored.get("mode") or "iptables"}
+    yield from _changes("kube-proxy", now, then.kube_proxy, then.inputs.user_documents.kube_proxy, _KUBE_PROXY)
 
 
 def kubelet_changes(inspection: HostInspection, shared: Document, then: Documents) -> Iterator[Change]:

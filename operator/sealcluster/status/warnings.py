@@ -12,6 +12,7 @@ from sealcluster.rules.etcd.copies_by_hosts import timer_warnings
 from sealcluster.rules.etcd.versions import unsafe_etcd
 from sealcluster.rules.hosts.host_scripts import script_warnings
 from sealcluster.rules.keys.custom_cas import custom_ca_warnings
+from sealcluster.rules.kubeadm.kubelet_flags import flag_warnings
 from sealcluster.rules.kubeadm.kubelet_settings import kubelet_warnings
 from sealcluster.rules.kubeadm.spec_doubts import misread_keys, spec_doubts
 from sealcluster.rules.kubeadm.taints import taint_warnings
@@ -28,6 +29,7 @@ from sealcluster.rules.rollout.approval import api_warnings
 from sealcluster.rules.rollout.flag_check import unchecked_flags
 from sealcluster.rules.rollout.held_workers import hold_warnings
 from sealcluster.rules.rollout.last_replicas import outage_warnings
+from sealcluster.rules.rollout.overwritten_edits import overwrite_warnings
 from sealcluster.rules.rotation.retired_keys import retired_key_warnings
 from sealcluster.rules.versions.end_of_life import age_warnings
 from sealcluster.status.backups import backup_warnings
@@ -61,6 +63,7 @@ def _warnings(view: ClusterView) -> Iterator[str]:
     yield from unsafe_etcd(view)
     yield from lost_patches(view)
     yield from api_warnings(view)
+    yield from overwrite_warnings(view)
     yield from unchecked_flags(view)
     yield from lost_claims(view)
     yield from backup_warnings(view)
@@ -86,6 +89,7 @@ def _warnings(view: ClusterView) -> Iterator[str]:
     yield from misread_keys(view.spec)
     yield from value_warnings(view.spec, view.config_texts)
     yield from kubelet_warnings(view)
+    yield from flag_warnings(view)
     yield from lowered_limits(view)
     yield from foreign_binaries(view)
     removed = {entry.name for entry in view.spec.images if entry.is_removed}

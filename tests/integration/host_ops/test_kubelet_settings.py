@@ -3,13 +3,23 @@
 import pytest
 import yaml
 
-from sealcluster.core.ops import FILES_REFUSED, KUBELET_REFUSED, KubeadmConfigure, KubeadmUpgrade, KubeletPatches, UndoSettings
+from sealcluster.api.registration import Registration
+from sealcluster.core.ops import (
+    FILES_REFUSED,
+    KUBELET_REFUSED,
+    KubeadmConfigure,
+    KubeadmUpgrade,
+    KubeletFlags,
+    KubeletPatches,
+    UndoSettings,
+)
 from sealcluster.core.paths import DNS_PATCH, PROTECTION_MARK
 from sealcluster.core.ports import FactsQuery
 from sealcluster.rules.kubeadm.kubelet_capacity import CPU_STATE, FIELDS
 from sshkit.ops import ROOT, do, done
 
 CONFIG = "/var/lib/kubelet/config.yaml"
+FLAGS = "/var/lib/kubelet/kubeadm-flags.env"
 FORMER = "kind: KubeletConfiguration\nmaxPods: 7\n"
 BAD = KubeletPatches(own='{"refused": true}')
 
@@ -22,8 +32,8 @@ done
 SYSTEMCTL = """#!/bin/sh
 kubelet=@ROOT@/var/lib/kubelet
 case $* in
-*NRestarts*) grep -c refused $kubelet/config.yaml; exit ;;
-'restart kubelet.service') sleep 0.1; grep -q refused $kubelet/config.yaml || touch $kubelet/device-plugins/kubelet.sock; exit ;;
+*NRestarts*) cat $kubelet/config.yaml $kubelet/*.env 2>/dev/null | grep -c refused; exit ;;
+'restart kubelet.service') sleep 0.1; grep -q -s refused $kubelet/config.yaml $kubelet/*.env || touch $kubelet/device-plugins/kubelet.sock; exit ;;
 *kubelet* | daemon-reload) exit ;;
 esac
 """
@@ -47,7 +57,7 @@ kubelet.service: Failed with result 'exit-code'.
 
 @pytest.fixture
 def host(m1):
-    """A host whose kubeadm joins all patches into the kubelet's configuration, and whose kubelet ends if that has the word `refused`."""
+    """A host whose kubeadm joins all patches into the kubelet's configuration, and whose kubelet ends if that or a flag has the word `refused`."""
     root = str(m1.box.root)
     for folder in ("/var/lib/kubelet/device-plugins", f"{ROOT}/bin"):
         m1.file(folder).mkdir(parents=True, exist_ok=True)
@@ -172,3 +182,41 @@ async def test_the_facts_have_exactly_the_fields_that_decide_about_a_drain(host)
     wanted = {"kind": "KubeletConfiguration", **{name: [{"a": {"b": 1}}] for name in FIELDS}}
     host.file(CONFIG).write_text(yaml.safe_dump(wanted | {"clusterDNS": ["10.96.0.10"], "staticPodURLHeader": {"a": ["secret"]}}))
     assert yaml.safe_load((await facts(host)).kubelet_capacity) == wanted
+
+
+def with_flags(*flags, without=()):
+    names = (*without, *(flag[2:].partition("=")[0] for flag in flags))
+    return KubeadmConfigure(ROOT, "w1", flags=KubeletFlags(Registration(flags).text, names, flags))
+
+
+async def test_only_the_named_flags_are_replaced_and_the_host_notes_those_of_the_spec(host):
+    host.file(FLAGS).write_text('KUBELET_KUBEADM_ARGS="--node-ip=10.0.0.1 --v 4 --vmodule=a=1 --old=\\"a b\\" --v=5 --own=\\"c\\""\nA=b\n')
+    host.file(FLAGS).chmod(0o640)
+    assert (await facts(host)).registration is None
+    await done(host, with_flags("--new=a&b\\\\1/$c", "--v=2", without=("old",)))
+    flags = '--node-ip=10.0.0.1 --vmodule=a=1 --own=\\"c\\" --new=a&b\\\\1/$c --v=2'
+    assert (host.file(FLAGS).read_text(), host.file(FLAGS).stat().st_mode & 0o777) == (f'KUBELET_KUBEADM_ARGS="{flags}"\nA=b\n', 0o640)
+    observed = await facts(host)
+    assert (observed.kubelet_flags, observed.registration) == (flags, Registration(("--new=a&b\\\\1/$c", "--v=2")))
+
+
+FORMER_FLAGS = 'KUBELET_KUBEADM_ARGS="--node-ip=10.0.0.1 --v=2"\n'
+
+
+async def test_a_refused_flag_is_taken_back_with_the_note_of_it(host):
+    host.file(FLAGS).write_text(FORMER_FLAGS)
+    assert (await do(host, with_flags("--refused=1", without=("v",)))).rc == KUBELET_REFUSED
+    assert (host.file(FLAGS).read_text(), (await facts(host)).registration) == (FORMER_FLAGS, None)
+
+
+async def test_flags_that_an_interrupted_job_has_left_do_not_count_and_are_undone(host):
+    host.file(FLAGS).write_text(FORMER_FLAGS)
+    await done(host, with_flags("--v=2"))
+    sync = f'#!/bin/sh\n[ "$*" != "{host.box.state}" ] || ! grep -q refused {host.box.state}/registration\n'
+    host.box.tool("sync", sync)  # it ends the job once the flags and their note are written
+    assert (await do(host, with_flags("--refused=1", without=("v",)))).rc == 1
+    assert "--refused" in host.file(FLAGS).read_text()
+    observed = await facts(host)
+    assert (observed.kubelet_flags, observed.registration) == ("--node-ip=10.0.0.1 --v=2", Registration(("--v=2",)))
+    await done(host, UndoSettings())
+    assert (host.file(FLAGS).read_text(), (await facts(host)).registration) == (FORMER_FLAGS, observed.registration)

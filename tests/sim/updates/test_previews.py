@@ -29,6 +29,17 @@ def test_a_name_for_the_api_stops_nothing():
 
 
 @pytest.mark.thorough
+def test_edits_of_the_kubelets_flags_are_predicted():
+    def flag(document, name):
+        return Change(f"kubeadm.{document}", {"nodeRegistration": {"kubeletExtraArgs": {name: "9"}}})
+
+    edits = [Edit(1, [flag("init", "v")]), Edit(1, [flag("join", "max-pods")]), Edit(1, [flag("init", "max-pods"), flag("join", "v")])]
+    events = [("m1", "kubelet"), ("w1", DRAINED), ("m1", DRAINED)]
+    for (edit, verdict), event in zip(previews.verdicts(edits), events, strict=True):
+        assert (verdict.mistakes, event in verdict.events) == ([], True), edit
+
+
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", sampling.rotating(range(1, 6)))
 def test_a_random_edit_does_what_was_predicted(seed):
     ((edit, verdict),) = previews.verdicts([previews.draw(seed)])

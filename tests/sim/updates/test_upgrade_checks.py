@@ -107,16 +107,16 @@ def test_our_own_gate_for_nftables_has_a_remedy_that_lets_the_upgrade_go_on():
     simulate(spec(last_with_gate), scenario)
 
 
-def test_flags_of_the_kubelet_count_while_a_host_has_them():
+def test_a_flag_of_the_kubelet_stops_the_upgrade_until_it_has_left_the_spec_and_the_host():
     first = {"init": {"nodeRegistration": {"kubeletExtraArgs": {DROPPED_FLAG: "1"}}}}
 
     async def scenario(sim):
         await sim.settled()
-        sim.machine("m1").kubelet_flags = f"--{DROPPED_FLAG}=1 --v=2"
         problem = await refusal(sim, spec(NEW, first))
-        assert "kubeadm-flags.env on the hosts" in problem.remedy
-        sim.machine("m1").kubelet_flags, sim.kube.first_settings = "--v=2", ""
-        await sim.settled()
+        assert "remove what is named" in str(problem.remedy)
+        await sim.apply(spec(OLD))
+        assert DROPPED_FLAG not in sim.machine("m1").kubelet_flags
+        await sim.apply(spec(NEW))
 
     simulate(spec(OLD, first), scenario)
 

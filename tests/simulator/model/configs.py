@@ -81,13 +81,17 @@ def documents(config: bytes) -> dict[str, dict[str, Any]]:
     return found
 
 
+def kubelet_flags(document: dict[str, Any]) -> dict[str, str]:
+    """The kubelet's flags in an InitConfiguration or a JoinConfiguration."""
+    raw = (document.get("nodeRegistration") or {}).get("kubeletExtraArgs") or {}
+    return raw if isinstance(raw, dict) else {flag["name"]: flag["value"] for flag in raw}
+
+
 def _node(document: dict[str, Any], endpoint: dict[str, Any], hostname: str, address: str) -> NodeConfig:
     registration = document.get("nodeRegistration") or {}
     raw = registration.get("taints")
     taints = None if raw is None else tuple((t["key"], t.get("value") or "", t["effect"]) for t in raw)
-    raw_flags = registration.get("kubeletExtraArgs") or {}
-    flags = raw_flags if isinstance(raw_flags, dict) else {flag["name"]: flag["value"] for flag in raw_flags}
-    ipv4, _, ipv6 = flags.get("node-ip", "").partition(",")
+    ipv4, _, ipv6 = kubelet_flags(document).get("node-ip", "").partition(",")
     return NodeConfig(registration.get("name") or hostname, endpoint.get("advertiseAddress") or ipv4 or address, taints, ipv6)
 
 

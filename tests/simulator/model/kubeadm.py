@@ -150,6 +150,7 @@ def write_kubelet_config(machine: Machine, kube: ModelKube, op: KubeadmInit | Ku
     """Write the kubelet's first configuration, with the permissions that SealCluster gives it. Fails if the kubelet refuses it."""
     machine.files.write(kubelet.CONFIG, b"", 0o600 if op.hardened else 0o644)
     kubelet.put_patches(machine, op.kubelet)
+    kubelet.put_first_flags(machine, op.config, op.registration)
     kubelet.write_config(machine, kube, patched=f"directory: {KUBEADM_PATCHES}".encode() in op.config)
     if reason := kubelet.refusal(machine):
         raise Failed(1, f"kubelet keeps crashing (exit code 1): {reason}")
@@ -578,7 +579,7 @@ def delete_cluster_data(run: Execution) -> None:
     data_markers.unmark(machine)
     machine.files.remove(KUBERNETES)
     machine.files.remove("/var/lib/etcd")
-    for directory in (KUBELET, KUBEADM_PATCHES, kubelet.FORMER, RESTARTING, ON_TRIAL):
+    for directory in (KUBELET, KUBEADM_PATCHES, kubelet.FORMER, kubelet.REGISTRATION, RESTARTING, ON_TRIAL):
         machine.files.remove(directory)
     machine.manifest_copies, machine.healthy_manifests, machine.previous_manifests = {}, {}, {}
     if kube is not None and had_quorum and not kube.etcd.quorum() and not run.model.may_lose_quorum(kube):

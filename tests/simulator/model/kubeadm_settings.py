@@ -75,6 +75,7 @@ async def _configure(run: Execution, op: KubeadmConfigure) -> None:
             await run.until(CONTROL_PLANE_TIMEOUT, "waiting for the new API server", lambda: planes.api_up(machine, kube, run.now))
         api_server_files.remove_unused(machine)
     kubelet.write_config(machine, kube)
+    kubelet.change_flags(machine, op.flags)
     await kubelet.end_change(run, kube)
 
 

@@ -8,7 +8,8 @@ from typing import Any
 
 import yaml
 
-from sealcluster.core.ops import KUBELET_REFUSED, KubeletPatches
+from sealcluster.core.kubeadm.flags import parse_flags
+from sealcluster.core.ops import KUBELET_REFUSED, KubeletFlags, KubeletPatches
 from sealcluster.core.paths import KUBEADM_PATCHES
 from simulator.model import configs
 from simulator.model.execution import Execution, Failed
@@ -21,10 +22,15 @@ OWN_PATCH = f"{KUBEADM_PATCHES}/3-host/kubeletconfiguration+merge.json"
 FORMER = "/var/lib/sealcluster/kubelet-former"
 UNKNOWN_GATE = "NoSuchGate"
 """No kubelet starts with this feature gate."""
+UNKNOWN_FLAG = "no-such-flag"
+"""Nor with this flag."""
+REGISTRATION = "/var/lib/sealcluster/registration"
 
 _KEPT = {CONFIG: f"{FORMER}/config.yaml", DEFAULTS_PATCH: f"{FORMER}/defaults", OWN_PATCH: f"{FORMER}/own"}
 _STATES, _STORED = f"{FORMER}/states", f"{FORMER}/stored"
+_FORMER_FLAGS, _FORMER_REGISTRATION = f"{FORMER}/flags", f"{FORMER}/registration"
 _MANAGERS = {"cpu_manager_state": ("cpuManagerPolicy", "none"), "memory_manager_state": ("memoryManagerPolicy", "None")}
+_POLICY_FLAGS = {"cpu-manager-policy": "cpuManagerPolicy", "memory-manager-policy": "memoryManagerPolicy"}
 
 
 def settings(machine: Machine) -> dict[str, Any]:
@@ -35,6 +41,30 @@ def settings(machine: Machine) -> dict[str, Any]:
 def proven_config(machine: Machine) -> str:
     """Return the configuration with which the kubelet has last started well."""
     return machine.files.text(_KEPT[CONFIG]) or machine.files.text(CONFIG)
+
+
+def proven_flags(machine: Machine) -> tuple[str, str]:
+    """Return the flags with which the kubelet has last started well, and the note of those that are from the spec."""
+    if machine.files.exists(_FORMER_FLAGS):
+        return machine.files.text(_FORMER_FLAGS), machine.files.text(_FORMER_REGISTRATION)
+    return machine.kubelet_flags, machine.files.text(REGISTRATION)
+
+
+def put_first_flags(machine: Machine, config: bytes, registration: str) -> None:
+    """Give the kubelet the flags in kubeadm's configuration. The model keeps the address elsewhere."""
+    documents = configs.documents(config)
+    flags = configs.kubelet_flags(documents.get("InitConfiguration") or documents["JoinConfiguration"])
+    machine.kubelet_flags = " ".join(f"--{name}={value}" for name, value in flags.items() if name != "node-ip")
+    machine.files.write(REGISTRATION, registration.encode())
+
+
+def change_flags(machine: Machine, change: KubeletFlags) -> None:
+    """Replace the flags that the change names, and keep the former ones."""
+    machine.files.write(_FORMER_REGISTRATION, machine.files.text(REGISTRATION).encode())
+    machine.files.write(_FORMER_FLAGS, machine.kubelet_flags.encode())
+    kept = (word for word in machine.kubelet_flags.split() if word[2:].partition("=")[0] not in change.names)
+    machine.kubelet_flags = " ".join((*kept, *change.added))
+    machine.files.write(REGISTRATION, change.registration.encode())
 
 
 def put_patches(machine: Machine, patches: KubeletPatches) -> None:
@@ -71,7 +101,10 @@ def _merged(document: Any, patch: Any) -> Any:
 
 def refusal(machine: Machine) -> str:
     """Return why the kubelet does not start with the files on the disk. If it does, write the files of its managers."""
-    config = settings(machine)
+    flags = parse_flags(machine.kubelet_flags.split())
+    if UNKNOWN_FLAG in flags:
+        return f"failed to parse kubelet flag: unknown flag: --{UNKNOWN_FLAG}"
+    config = settings(machine) | {field: flags[flag][-1] for flag, field in _POLICY_FLAGS.items() if flag in flags}
     if UNKNOWN_GATE in config.get("featureGates", {}):
         return f"unrecognized feature gate: {UNKNOWN_GATE}"
     if config.get("shutdownGracePeriodByPodPriority") and config.get("shutdownGracePeriod"):
@@ -105,7 +138,8 @@ def _keep(machine: Machine) -> None:
 
 def undo_interrupted_change(machine: Machine) -> None:
     """Put the former settings back if a job has replaced them and not ended."""
-    if machine.files.exists(_STATES) and machine.files.read(CONFIG) != machine.files.read(_KEPT[CONFIG]):
+    is_changed = machine.files.exists(_FORMER_FLAGS) or machine.files.read(CONFIG) != machine.files.read(_KEPT[CONFIG])
+    if machine.files.exists(_STATES) and is_changed:
         _put_former(machine)
 
 
@@ -162,4 +196,7 @@ def _put_former_patches(machine: Machine) -> None:
 def _put_former(machine: Machine) -> None:
     _delete_states(machine)
     _put_former_patches(machine)
+    machine.kubelet_flags, registration = proven_flags(machine)
+    machine.files.write(REGISTRATION, registration.encode())
+    machine.files.remove(_FORMER_FLAGS)
     machine.files.write(CONFIG, machine.files.read(_KEPT[CONFIG]) or b"", machine.files.entries[CONFIG].mode)

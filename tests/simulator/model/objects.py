@@ -252,7 +252,8 @@ class ObjectApi:
         body = stored.body
         body["metadata"].pop("namespace", None)
         body["metadata"] |= {"namespace": key.namespace} if key.namespace else {}
-        body["metadata"] |= {"uid": stored.uid, "generation": stored.generation, "managedFields": [{"manager": m} for m in stored.fields]}
+        managed = [{"manager": manager, "fieldsV1": _field_set(fields)} for manager, fields in stored.fields.items()]
+        body["metadata"] |= {"uid": stored.uid, "generation": stored.generation, "managedFields": managed}
         if key.kind == DEFINITION:
             body["status"] = {"conditions": [{"type": "Established", "status": str(stored.works_at <= self.model.now())}]}
         elif key.kind == "Job" and stored.works_at + body["spec"].get("seconds", 0) <= self.model.now():
@@ -268,6 +269,14 @@ class ObjectApi:
                 counts = {"desiredNumberScheduled": wanted, "updatedNumberScheduled": wanted, "numberReady": ready}
             body["status"] = {"observedGeneration": stored.generation, **{name: count for name, count in counts.items() if count}}
         return body
+
+
+def _field_set(value: object) -> dict[str, Any]:
+    """Return the fields of a value as `managedFields` lists them. The entries of a list count one by one if they have names."""
+    if isinstance(value, dict):
+        return {f"f:{name}": _field_set(child) for name, child in value.items()}
+    named = [entry for entry in value if field_at(entry, "name")] if isinstance(value, list) else []
+    return {f'k:{{"name":"{entry["name"]}"}}': {".": {}, **_field_set(entry)} for entry in named}
 
 
 def _defined(definition: Object) -> tuple[str, str]:

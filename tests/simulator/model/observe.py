@@ -6,6 +6,7 @@ import hashlib
 import re
 from collections.abc import Iterator
 
+from sealcluster.api.registration import Registration
 from sealcluster.core.facts import DataFacts, EtcdFacts, HostFacts, ManagedFile
 from sealcluster.core.images.needs import USUAL, Needs
 from sealcluster.core.network.network_facts import NetworkProbe, NetworkQuery
@@ -133,7 +134,8 @@ def host_facts(model: Model, machine: Machine, query: FactsQuery, observer_now: 
         owner=machine.owner,
         fence=machine.fence,
         generation=machine.generation,
-        kubelet_flags=machine.kubelet_flags,
+        kubelet_flags=kubelet.proven_flags(machine)[0],
+        registration=Registration.parse(kubelet.proven_flags(machine)[1]),
         kubelet_patch=machine.files.text(kubelet.OWN_PATCH),
         has_protection_mark=machine.files.exists(PROTECTION_MARK),
         has_dns_patch=machine.files.exists(DNS_PATCH),

@@ -144,8 +144,16 @@ def test_immutable_fields_cannot_be_changed() -> None:
 
 
 def test_only_kubeadm_documents_that_init_alone_uses_are_fixed() -> None:
-    new = spec({"kubeadm": {"kubelet": {"maxPods": 9}, "join": {"nodeRegistration": {}}, "init": {"nodeRegistration": {}}}})
+    changeable = {"kind": "InitConfiguration", "nodeRegistration": {"kubeletExtraArgs": {"v": "2"}}, "patches": {"directory": "/p"}}
+    assert validate_change(made_from(spec()), spec({"kubeadm": {"init": changeable}})) == []
+    new = spec({"kubeadm": {"kubelet": {"maxPods": 9}, "join": {"skipPhases": ["preflight"]}, "init": {"skipPhases": ["preflight"]}}})
     assert [error.field for error in validate_change(made_from(spec()), new)] == ["spec.kubeadm.init"]
+
+
+@pytest.mark.parametrize("servers", [["169.254.20.10", "fd00::a"], "169.254.20.10", ["dns.example"], [1], ["0.0.0.0"]], ids=str)
+def test_cluster_dns_takes_addresses(servers) -> None:
+    errors = [error.field for error in validate(spec({"kubeadm": {"kubelet": {"clusterDNS": servers}}}))]
+    assert errors == ([] if "fd00::a" in servers else ["spec.kubeadm.kubelet.clusterDNS"])
 
 
 NAMES = {"apiServer": {"certSANs": ["api.example"]}, "etcd": {"local": {"serverCertSANs": ["e.example"], "peerCertSANs": ["10.0.0.9"]}}}

@@ -116,6 +116,13 @@ def test_a_zero_that_replaces_a_generated_default_stays(take):
     assert (kubelet["streamingConnectionIdleTimeout"], kubelet["resolvConf"]) == ("0s", "")
 
 
+@pytest.mark.parametrize(("address", "kept"), [("169.254.20.10", ["169.254.20.10"]), ("10.96.0.10", None)])
+def test_only_a_chosen_name_server_stays(take, address, kept):
+    networks = f"{V3}ClusterConfiguration\nnetworking: {{serviceSubnet: 10.111.0.0/16}}"
+    _, _, (_, _, kubelet, _) = take(f"kind: KubeletConfiguration\nclusterDNS: [{address}]\n---\n{networks}")
+    assert kubelet.get("clusterDNS") == kept
+
+
 def test_a_few_typed_values_stay_but_not_the_wrong_cgroup_driver(take):
     flag = "---\nkind: InitConfiguration\nnodeRegistration: {kubeletExtraArgs: {cgroup-driver: cgroupfs}}"
     spec, notes, (_, _, kubelet, _) = take(f"kind: KubeletConfiguration\ncgroupDriver: cgroupfs\npodPidsLimit: -1\n{flag}")

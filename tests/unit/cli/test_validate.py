@@ -118,7 +118,7 @@ def test_run_refuses_a_quoted_number_before_it_stores_anything(cli):
     ("kubelet", "says"),
     [
         ({"maxPods": "5"}, "maxPods: must be a whole number, without quotes"),
-        ({"clusterDNS": ["10.0.0.1"]}, "clusterDNS: follows from spec.network.serviceSubnet"),
+        ({"clusterDNS": ["10.0.0.1"]}, "clusterDNS: must be the same on all hosts"),
         ({"authorization": {"mode": "AlwaysAllow"}}, "authorization: must be the same on all hosts"),
         ({"address": "127.0.0.1"}, "address: must be the same on all hosts"),
         ({"port": 10300}, "port: must be the same on all hosts"),

@@ -21,6 +21,7 @@ TASK = {"rollout": {"task": {"configMapKeyRef": {"name": "os", "key": "run"}}}}
 FROM_SECRET = {"hostScripts": [{"name": "tune", "scriptFrom": {"secretKeyRef": {"name": "os", "key": "run"}}}]}
 HOLD = {"rollout": {"hold": {"stage": "later"}}}
 IMAGE = "only the image tells whether the hosts' files change"
+FIRST_HOST = "only the cluster knows which host ran kubeadm init"
 WAITING = "may start disruptive work: only the cluster knows what waits for this"
 
 
@@ -72,6 +73,16 @@ CASES = {
     "no more approvals": (MANUAL, {}, [f"spec.rollout.approval: {WAITING}"]),
     "no more windows": ({"rollout": WINDOWS}, {}, [f"spec.rollout.windows: {WAITING}"]),
     "the end of a pause": ({"paused": True}, {}, [f"spec.paused: {WAITING}"]),
+    "a flag of the kubelets that join": (
+        {},
+        kubeadm(join={"nodeRegistration": {"kubeletExtraArgs": {"v": "2"}}}),
+        [f"spec.kubeadm.join: may restart the kubelet on m1, m2, m3: {FIRST_HOST}", "spec.kubeadm.join: restarts the kubelet on w1, w2"],
+    ),
+    "one of the first host": (
+        {},
+        kubeadm(init={"nodeRegistration": {"kubeletExtraArgs": {"v": "2"}}}),
+        [f"spec.kubeadm.init: may restart the kubelet on m1, m2, m3: {FIRST_HOST}"],
+    ),
     "a flag of the API server": (
         {},
         kubeadm(cluster={"apiServer": {"extraArgs": {"event-ttl": "2h"}}}),

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from labkit.manifests import ROOT
-from sealcluster.api import made_from
+from sealcluster.api import made_from, validate_change
 from sealcluster.core.state import StateRecord
 from sealcluster.core.state.add_ons import GuestRecord, NetworkRecord
 from sealcluster.core.state.codec import parse
@@ -91,3 +91,15 @@ def test_the_migration_changes_no_text_that_a_release_has_stored(path):
     record = StateRecord.loads(path.read_text())
     stored, again = json.loads(path.read_text()), json.loads(record.dumps())
     assert [again.get(name) for name in ("made_from", "pod_networks")] == [stored.get(name) for name in ("made_from", "pod_networks")]
+
+
+def test_the_flags_of_init_may_change_although_an_earlier_release_has_recorded_them():
+    init = {"nodeRegistration": {"kubeletExtraArgs": {"v": "2"}}, "skipPhases": ["preflight"]}
+    spec = edited(SPEC, kubeadm={"init": init})
+    whole = {"spec.kubeadm.init": "sha256:" + hashlib.sha256(json.dumps(init, sort_keys=True).encode()).hexdigest()}
+    old = replace(OLD, accepted=spec.dump(), made_from=made_from(spec) | whole)
+    assert written(with_accepted(read(old), spec))[0] == old.made_from
+    without_flags = edited(SPEC, kubeadm={"init": {"skipPhases": ["preflight"]}})
+    record = read(with_accepted(read(old), without_flags))
+    assert (record.accepted, validate_change(record.made_from, without_flags)) == (without_flags.dump(), [])
+    assert validate_change(record.made_from, edited(SPEC, kubeadm={}))

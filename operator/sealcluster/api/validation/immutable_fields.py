@@ -30,6 +30,8 @@ CONVERTED = {_ADOPT: "converted"}
 _CERTIFICATE_NAMES = (("etcd", "local", "serverCertSANs"), ("etcd", "local", "peerCertSANs"))
 """Fields of etcd's settings that may change: only certificates contain their values, and those are issued again."""
 _ETCD = "spec.kubeadm.cluster.etcd"
+_INIT = "spec.kubeadm.init"
+_CHANGEABLE_IN_INIT = (("apiVersion",), ("kind",), ("nodeRegistration", "kubeletExtraArgs"), ("patches",))
 _FIXED_FLAGS = ("advertise-address", "secure-port", "etcd-prefix")
 """Flags of the API server that would move it, or its data, away from where the joined hosts expect them."""
 
@@ -65,7 +67,7 @@ def validate_change(made: Mapping[str, str], spec: SealClusterSpec) -> list[Fiel
 
     A field that `made` lacks was not immutable in the release that recorded it, so it may have any value, unless it is optional.
     """
-    made = {**dict.fromkeys(OPTIONAL, _UNSET), **with_tunable_etcd(made, spec)} if made else made
+    made = {**dict.fromkeys(OPTIONAL, _UNSET), **without_changeable_parts(made, spec)} if made else made
     fields = [
         FieldError(path, f"cannot be changed from {made[path]} to {value}: {why}", Reason.IMMUTABLE_FIELD)
         for path, value, why in _marked(spec, "spec")
@@ -79,8 +81,10 @@ def validate_change(made: Mapping[str, str], spec: SealClusterSpec) -> list[Fiel
     return [*fields, *documents, *_adoption_errors(made, spec)]
 
 
-def with_tunable_etcd(made: Mapping[str, str], spec: SealClusterSpec) -> Mapping[str, str]:
-    """Returns `made` as this release records it, if an earlier one has recorded this spec's settings of etcd together with `ETCD_TUNING`."""
+def without_changeable_parts(made: Mapping[str, str], spec: SealClusterSpec) -> Mapping[str, str]:
+    """Returns `made` as this release records it, if an earlier one has recorded this spec's `init` or etcd with the parts that may change."""
+    if made.get(_INIT) == _digest(spec.kubeadm.init):
+        made = {**made, _INIT: _digest(_fixed_in_init(spec.kubeadm.init))}
     if made.get(_ETCD) != _digest(_without_certificate_names(spec.kubeadm.cluster).get("etcd") or {}):
         return made
     return {**made, _ETCD: _digest(_fixed_in_etcd(spec.kubeadm.cluster))}
@@ -111,7 +115,8 @@ def _marked(model: ApiModel, path: str) -> Iterator[_Field]:
 
 def _documents(spec: SealClusterSpec) -> Iterator[_Field]:
     """Yields the parts of kubeadm documents that only `kubeadm init` uses. Early releases recorded etcd's settings with the whole document."""
-    yield _Field("spec.kubeadm.init", _digest(spec.kubeadm.init), "restore the previous document")
+    why = "restore the previous document; only nodeRegistration.kubeletExtraArgs and patches may change"
+    yield _Field(_INIT, _digest(_fixed_in_init(spec.kubeadm.init)), why)
     yield _Field(
         _ETCD,
         _digest(_fixed_in_etcd(spec.kubeadm.cluster)),
@@ -123,6 +128,13 @@ def _documents(spec: SealClusterSpec) -> Iterator[_Field]:
         _digest({name: flags[name] for name in _FIXED_FLAGS if name in flags}),
         f"restore the previous values of {', '.join(_FIXED_FLAGS)}; other flags may change",
     )
+
+
+def _fixed_in_init(init: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Returns the part of an InitConfiguration that may not change."""
+    for path in _CHANGEABLE_IN_INIT:
+        init = _without(init, path)
+    return init
 
 
 def _fixed_in_etcd(cluster: Mapping[str, Any]) -> Any:

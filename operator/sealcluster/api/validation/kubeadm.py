@@ -1,5 +1,6 @@
 """Validates `spec.kubeadm` and `spec.hosts[].kubelet`: no secrets, no fields that the spec sets elsewhere, nothing unsupported."""
 
+import ipaddress
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
@@ -44,13 +45,13 @@ _SET_ELSEWHERE: Mapping[str, Mapping[str, str]] = {
         "controlPlane": "follows from the host's roles",
         "caCertPath": "is fixed",
     },
-    "kubelet": {"clusterDomain": "is spec.network.dnsDomain", "clusterDNS": "follows from spec.network.serviceSubnet"},
+    "kubelet": {"clusterDomain": "is spec.network.dnsDomain"},
     "kubeProxy": {"mode": "is spec.network.proxyMode", "clusterCIDR": "is spec.network.podSubnet"},
 }
 """Fields that SealCluster sets, and where their values come from."""
 
 _SAME_ON_ALL_HOSTS = (
-    *("address", "port", "authentication", "authorization", "enableServer", "registerNode", "staticPodPath"),
+    *("address", "port", "authentication", "authorization", "enableServer", "registerNode", "staticPodPath", "clusterDNS"),
     *("rotateCertificates", "serverTLSBootstrap", "tlsCertFile", "tlsPrivateKeyFile"),
     *("cgroupDriver", "containerRuntimeEndpoint", "imageServiceEndpoint"),
 )
@@ -62,6 +63,7 @@ def kubeadm_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
     for name, document in spec.kubeadm.dump().items():
         path = f"spec.kubeadm.{name}"
         yield from _document_errors(name, document, path)
+    yield from _dns_errors(spec)
     yield from _probe_errors(spec)
     yield from _metrics_errors(spec)
 
@@ -121,6 +123,20 @@ def _etcd_errors(document: Mapping[str, Any], path: str) -> Iterator[FieldError]
     etcd = document.get("etcd")
     if isinstance(etcd, dict) and "external" in etcd:
         yield FieldError(f"{path}.etcd.external", "external etcd is not supported: remove it, each control-plane host runs an etcd member")
+
+
+def _dns_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
+    """Yields an error unless clusterDNS lists addresses. The kubelet starts with anything else, and gives pods the host's name servers."""
+    servers = spec.kubeadm.kubelet.get("clusterDNS")
+    if servers is not None and not (isinstance(servers, list | tuple) and all(map(_is_address, servers))):
+        yield FieldError("spec.kubeadm.kubelet.clusterDNS", "must be a list of IP addresses, such as [169.254.20.10]")
+
+
+def _is_address(value: object) -> bool:
+    try:
+        return isinstance(value, str) and not ipaddress.ip_address(value).is_unspecified
+    except ValueError:
+        return False
 
 
 def _probe_errors(spec: SealClusterSpec) -> Iterator[FieldError]:

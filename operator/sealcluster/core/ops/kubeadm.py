@@ -31,6 +31,23 @@ class KubeletPatches:
         return inputs.put("in/patch-defaults", self.defaults).put("in/patch-host", self.own)
 
 
+@dataclass(frozen=True, slots=True)
+class KubeletFlags:
+    """A change of the flags in kubeadm's file for the kubelet. All other flags stay."""
+
+    registration: str = ""
+    """The note that the host keeps of it: `Registration.text`."""
+    names: tuple[str, ...] = ()
+    """The flags with these names are removed."""
+    added: tuple[str, ...] = ()
+    """Then these are added."""
+
+    def put_into(self, inputs: Inputs) -> Inputs:
+        """Add all that to the inputs of an operation."""
+        names = "".join(f"--{name}\n" for name in self.names)
+        return inputs.put("in/registration", self.registration).put("in/flag-names", names).put("in/flags", " ".join(self.added))
+
+
 @operation(
     script="op_kubeadm_init",
     repeatable=False,
@@ -57,6 +74,8 @@ class KubeadmInit(Op):
     """If there are any, the configuration must name `paths.KUBEADM_PATCHES` instead of that directory."""
     etcd_image: str = ""
     """Container image that etcd gets in place of kubeadm's. It is a patch too, which the host does not keep."""
+    registration: str = ""
+    """As in `KubeletFlags`."""
 
     def inputs(self) -> Inputs:
         name, url = map(word, self.member) if self.snapshot else ("", "")
@@ -70,7 +89,12 @@ class KubeadmInit(Op):
             "etcd_image": self.etcd_image,
             **QUOTA_RULE,
         }
-        return self.kubelet.put_into(Inputs(values)).put("in/config", self.config).put_files(self.files)
+        return (
+            self.kubelet.put_into(Inputs(values))
+            .put("in/config", self.config)
+            .put("in/registration", self.registration)
+            .put_files(self.files)
+        )
 
 
 @operation(script="op_kubeadm_join", repeatable=False, secrets={"config": tokens_in, "discovery": tokens_in}, unit="kubelet", destroys=None)
@@ -102,13 +126,15 @@ class KubeadmJoin(Op):
     """As in `KubeadmInit`."""
     etcd_quota: int = 0
     """Bytes that etcd gets as its quota in place of the cluster's setting, by such a patch; -1: no quota, 0: that setting."""
+    registration: str = ""
+    """As in `KubeletFlags`."""
 
     def inputs(self) -> Inputs:
         values: dict[str, Value] = dict(zip(("own_address", "api_name", "api_port"), self.own_api, strict=True))
         values |= {"etcd_image": self.etcd_image, "etcd_quota": self.etcd_quota}
         values |= {"role": self.role, "server": self.server, "hardened": self.hardened, "patches": self.patches}
         inputs = Inputs(values | {"network_images": self.network_images, "cni_config_last": self.cni_config_last})
-        self.kubelet.put_into(inputs).put("in/config", self.config)
+        self.kubelet.put_into(inputs).put("in/config", self.config).put("in/registration", self.registration)
         return inputs.put(DISCOVERY_FILE, self.discovery).put("in/remove", "").put_files(self.files)
 
 
@@ -159,11 +185,14 @@ class KubeadmConfigure(Op):
     """A kubelet that does not start gets its former settings back, as does the cluster, and the job ends with `KUBELET_REFUSED`."""
     states: tuple[str, ...] = ()
     """Files of the CPU and memory managers in the kubelet's directory that do not fit the new settings. They are deleted."""
+    flags: KubeletFlags = KubeletFlags()
+    """They are tried and taken back with the kubelet's other settings."""
 
     def inputs(self) -> Inputs:
         inputs = Inputs(
             {"root": self.root, "node": self.node, "hardened": self.hardened, "patches": self.patches, "states": words(self.states)}
         )
+        self.flags.put_into(inputs)
         return self.kubelet.put_into(inputs).put("in/config", self.config).put("in/trial", self.trial).put_files(self.files)
 
 

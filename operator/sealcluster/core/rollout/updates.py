@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
 from sealcluster import api
+from sealcluster.api.registration import DOCUMENTS, Registration
 from sealcluster.core.digest import digest, digest_items
 from sealcluster.core.disruption.drain_purpose import Purpose, drained_for
 from sealcluster.core.facts import HostFacts
@@ -81,8 +82,36 @@ class Updates:
         paths = [file.path for file in self.api_server_files.values()]
         return digest(self.settings, *paths) if paths else self.settings
 
+    @cached_property
+    def registrations(self) -> Mapping[str, Registration]:
+        """The spec's flags for the kubelet and its patches, by document."""
+        return {key: Registration.of(getattr(self.view.spec.kubeadm, key)) for key in DOCUMENTS}
+
+    @cached_property
+    def first_registrations(self) -> Mapping[str, Registration]:
+        """The same before their first change. A dry run has not accepted its spec, so that change may be the one that it plans."""
+        state = self.view.state
+        if not state.accepted:
+            return self.registrations
+        documents = state.first_documents or state.accepted.get("kubeadm", {})
+        return {key: Registration.of(documents.get(key)) for key in DOCUMENTS}
+
+    def registration(self, host: HostView) -> Registration:
+        """The flags and patches that this joined host needs. One that was removed from the spec keeps those that it has."""
+        return self.given_registration(host) if host.spec is None else self.registrations[host.kubeadm_document]
+
+    def given_registration(self, host: HostView) -> Registration:
+        """Those that it has got. A host without a note counts as having the first ones, so that a new release alone restarts no kubelet."""
+        noted = host.facts.registration if host.facts is not None else None
+        return self.first_registrations[host.kubeadm_document] if noted is None else noted
+
     def settings_of(self, host: HostView) -> str:
-        """Identity of the settings that this host needs. The API server's files do not concern workers."""
+        """Identity of the settings that this host needs."""
+        documents, registration = self._documents_of(host), self.registration(host)
+        return documents if registration.is_empty else digest(documents, registration.text)
+
+    def _documents_of(self, host: HostView) -> str:
+        """Identity of its settings without flags and patches, as earlier releases had it. The API server's files do not concern workers."""
         shared = self.control_plane_settings if host.is_control_plane else self.settings
         return digest(shared, host.kubelet_text) if host.kubelet_text else shared
 
@@ -115,7 +144,7 @@ class Updates:
 
     def _is_configured(self, host: HostView, facts: HostFacts) -> bool:
         """True unless the host is known to have other settings. While a file of the API server is missing, nobody can compare those files."""
-        if facts.kubelet_patch != host.kubelet_text:
+        if facts.kubelet_patch != host.kubelet_text or self.given_registration(host) != self.registration(host):
             return False
         lacks_a_file = len(self.api_server_files) < len(self.view.spec.api_server_places())
         is_unknown = host.is_control_plane and lacks_a_file
@@ -124,7 +153,9 @@ class Updates:
         if SETTINGS_JOB not in facts.journal:
             own = host.entry.joined_settings if host.entry is not None else ""
             return (own or self.recorded_settings) == self.settings
-        return host.done(SETTINGS_JOB) if is_unknown else host.done(SETTINGS_JOB, self.settings_of(host))
+        if is_unknown:
+            return host.done(SETTINGS_JOB)
+        return host.done(SETTINGS_JOB, self.settings_of(host)) or host.done(SETTINGS_JOB, self._documents_of(host))
 
     def _has_other_api_server_files(self, facts: HostFacts) -> bool:
         """True if a file of the spec is missing or changed on a control-plane host, or if the host has joined with others."""

@@ -106,6 +106,9 @@ class StateRecord(Record):
     Empty: they run with those in `made_from`."""
     accepted: Mapping[str, Any] = field(default_factory=dict)
     """The last accepted spec, as in YAML. The cluster is managed by it while a newer one is refused."""
+    first_documents: StoredIfSet[Mapping[str, Any]] = field(default_factory=dict)
+    """`init` and `join` of `spec.kubeadm` before their first change. Hosts that an earlier release has joined keep no note of what they
+    have got, and count as having these. Empty: they are those in `accepted`."""
     hardened: bool = False
     """True if the cluster was initialised with the hardened defaults (`render.kubeadm.hardening`). Recorded by `rules.records.creation_flags`.
     Clusters of earlier releases never get them."""

@@ -43,12 +43,13 @@ def parsed_spec(accepted: Mapping[str, Any]) -> api.SealClusterSpec | None:
 
 
 def derive_made_from(accepted: Mapping[str, Any], stored: Mapping[str, str]) -> Derived | None:
-    """Return `made_from` of a cluster that exists, if it is missing, or if its digest of etcd's settings includes flags that may change."""
-    has_etcd_settings = bool(accepted.get("kubeadm", {}).get("cluster", {}).get("etcd"))
-    spec = parsed_spec(accepted) if has_etcd_settings or not stored else None
+    """Return `made_from` of a cluster that exists, if it is missing, or if its digests include settings that may change."""
+    kubeadm = accepted.get("kubeadm", {})
+    has_such_settings = bool(kubeadm.get("init") or kubeadm.get("cluster", {}).get("etcd"))
+    spec = parsed_spec(accepted) if has_such_settings or not stored else None
     if spec is None:
         return None
-    value = api.with_tunable_etcd(stored, spec) if stored else api.made_from(spec)
+    value = api.without_changeable_parts(stored, spec) if stored else api.made_from(spec)
     return None if value == stored else Derived(value, stored or value, ("kubeadm", accepted.get("kubeadm")))
 
 

@@ -20,7 +20,7 @@ from sealcluster.engine.monitors.admission import AdmissionMonitor
 from sealcluster.engine.monitors.endpoint_host import EndpointHostMonitor
 from sealcluster.engine.monitors.leases import LeaseMonitor
 from sealcluster.engine.monitors.polled import Polled, attempt
-from sealcluster.engine.monitors.upgrade import DeprecatedApis, StoredSettings
+from sealcluster.engine.monitors.upgrade import DeprecatedApis, EditedAddOns, StoredSettings
 from sealcluster.engine.monitors.volumes import VolumeMonitor
 from sealcluster.rules.etcd.data_identity import loss_in, nodes_match
 
@@ -46,6 +46,7 @@ class ClusterProbes:
         self._leases = LeaseMonitor(known)
         self._volumes = VolumeMonitor(known)
         self._stored_settings = StoredSettings(known)
+        self._edited_add_ons = EditedAddOns(known)
         self._requests = Polled[tuple[ServingRequest, ...]](
             "listing the CSRs of kubelets", REQUEST_CHECK_SECONDS, retry=REQUEST_CHECK_SECONDS
         )
@@ -82,6 +83,7 @@ class ClusterProbes:
             stale_leases=await self._leases.observe(view),
             deprecated_apis=await self._deprecated_apis.observe(view, facts),
             stored_settings=await self._stored_settings.observe(view),
+            hand_edits=await self._edited_add_ons.observe(view),
             drain_blockers=await self._drain_blockers(known.to_drain[:BLOCKER_CHECK_HOSTS]),
         )
         facts = await self._volumes.observe(facts)

@@ -1,4 +1,4 @@
-"""Observes what may stand in the way of an upgrade, while one lies ahead: stored settings, and requests for deprecated APIs."""
+"""Observes what may stand in the way of an upgrade, while one lies ahead: stored settings, edits by hand, and requests for deprecated APIs."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ import asyncio
 import logging
 from collections.abc import Mapping
 
-from sealcluster.core.cluster_facts import ClusterFacts, DeprecatedApi
+from sealcluster.core.cluster_facts import ClusterFacts, DeprecatedApi, HandEdits
 from sealcluster.core.journal_steps import SETTINGS_JOB
-from sealcluster.core.objects import ObjectId, field_at
+from sealcluster.core.objects import Object, ObjectId, field_at
 from sealcluster.core.rollout.flag_check import Setting
 from sealcluster.core.unknown import UNKNOWN
 from sealcluster.core.view import ClusterView
@@ -17,6 +17,7 @@ from sealcluster.engine.monitors.polled import Polled
 from sealcluster.readers import yaml_reader
 from sealcluster.render.kubeadm.documents import LARGEST_DOCUMENTS
 from sealcluster.rules.rollout.flag_check import stored_settings, upgrade_is_ahead
+from sealcluster.rules.rollout.overwritten_edits import hand_edits, kubeadm_is_ahead
 from sealcluster.rules.rollout.removed_apis import hosts_to_ask
 
 log = logging.getLogger("sealcluster.engine")
@@ -49,22 +50,50 @@ class StoredSettings:
             return None
 
         async def read() -> tuple[Setting, ...]:
-            return stored_settings(view, {name: await self._read(*place) for name, place in PLACES.items()})
+            return stored_settings(view, {name: _document(await _config_map(self._known, name), name) for name in PLACES})
 
         # A change of settings that was under way may have stored others since.
         jobs = [host.facts.journal.get(SETTINGS_JOB) for host in view.hosts.values() if host.facts is not None]
         found = await self._settings.get(read, (view.generation, jobs))
         return None if found is UNKNOWN else found
 
-    async def _read(self, name: str, key: str) -> object:
-        """Return the first YAML document under a key of a ConfigMap; None if it is missing or unreadable."""
-        found = await self._known.workload().find_object(ObjectId("v1", "ConfigMap", "kube-system", name))
-        try:
-            text = str(field_at(found, "data", key) or "")
-            return next(iter(yaml_reader.load(text, LARGEST_DOCUMENTS)), None)
-        except yaml_reader.UNREADABLE as error:  # kubeadm will say what is wrong with it
-            log.warning("reading the ConfigMap %s: %s", name, yaml_reader.describe(error))
-            return None
+
+class EditedAddOns:
+    """Reads what people have edited in CoreDNS's Deployment and kube-proxy's ConfigMap, while kubeadm is about to write them."""
+
+    def __init__(self, known: Knowledge) -> None:
+        self._known = known
+        self._edits = Polled[HandEdits]("reading the objects of CoreDNS and kube-proxy", READ_SECONDS, retry=RETRY_SECONDS)
+
+    async def observe(self, view: ClusterView) -> HandEdits:
+        """Return the edits; none if no such update lies ahead, or if they cannot be read."""
+        if not kubeadm_is_ahead(view):
+            self._edits.expire()
+            return HandEdits()
+
+        async def read() -> HandEdits:
+            deployment = await self._known.workload().find_object(ObjectId("apps/v1", "Deployment", "kube-system", "coredns"))
+            config_map = await _config_map(self._known, "kubeProxy")
+            return hand_edits(view, deployment or {}, config_map, _document(config_map, "kubeProxy"))
+
+        found = await self._edits.get(read, view.generation)
+        return HandEdits() if found is UNKNOWN else found
+
+
+async def _config_map(known: Knowledge, document: str) -> Object:
+    """Return the ConfigMap in which kubeadm keeps this document of `PLACES`; empty if it is missing."""
+    return await known.workload().find_object(ObjectId("v1", "ConfigMap", "kube-system", PLACES[document][0])) or {}
+
+
+def _document(config_map: Object, document: str) -> object:
+    """Return this document from its ConfigMap; None if it is missing or unreadable."""
+    name, key = PLACES[document]
+    try:
+        text = str(field_at(config_map, "data", key) or "")
+        return next(iter(yaml_reader.load(text, LARGEST_DOCUMENTS)), None)
+    except yaml_reader.UNREADABLE as error:  # kubeadm will say what is wrong with it
+        log.warning("reading the ConfigMap %s: %s", name, yaml_reader.describe(error))
+        return None
 
 
 class DeprecatedApis:

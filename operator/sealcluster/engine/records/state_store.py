@@ -20,6 +20,7 @@ from sealcluster.core.state import TAKEOVERS, StateRecord
 from sealcluster.rules.add_ons.configs import with_changed_configs
 from sealcluster.rules.add_ons.inputs import with_abandoned_add_ons
 from sealcluster.rules.add_ons.single_network import with_former_refs
+from sealcluster.rules.kubeadm.kubelet_flags import with_first_documents_saved
 from sealcluster.rules.power.requests import with_maintenances_ended
 from sealcluster.rules.records.generations import spec_parts
 from sealcluster.rules.records.running_spec import accepted_spec, with_running_spec_saved
@@ -234,6 +235,7 @@ def with_accepted(record: StateRecord, spec: SealClusterSpec) -> StateRecord:
     record = with_abandoned_add_ons(record, spec)
     record = with_former_refs(record, spec)
     record = with_maintenances_ended(record, spec)
+    record = with_first_documents_saved(record, dumped)
     return replace(with_running_spec_saved(record, dumped), accepted=dumped).migrated()  # the first release stored no spec
 
 

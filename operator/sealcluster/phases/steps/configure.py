@@ -13,6 +13,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.phases.base import Context
 from sealcluster.render.kubeadm.documents import render_cluster, render_init
 from sealcluster.rules.kubeadm.kubeadm_inputs import api_server_files, cluster_inputs, has_trial, node_inputs, patches
+from sealcluster.rules.kubeadm.kubelet_flags import changed_options, flag_change
 from sealcluster.rules.kubeadm.kubelet_settings import kubelet_patches, own_field, states_to_delete
 from sealcluster.rules.rollout.refusals import has_refused_predecessor
 
@@ -32,7 +33,7 @@ async def configure(context: Context, view: ClusterView, host: HostView) -> None
     except JobFailed as error:
         if error.exit_code not in (KUBELET_REFUSED, FILES_REFUSED):
             raise
-        cause, remedy = _refusal_of_kubelet(host) if error.exit_code == KUBELET_REFUSED else _refusal_of_control_plane(view, host)
+        cause, remedy = _refusal_of_kubelet(view, host) if error.exit_code == KUBELET_REFUSED else _refusal_of_control_plane(view, host)
         raise error.for_good(f"{cause}: {error.message}", Reason.SETTINGS_FAILED, remedy) from error
 
 
@@ -44,10 +45,12 @@ def _refusal_of_control_plane(view: ClusterView, host: HostView) -> tuple[str, s
     return cause, worded("correct or undo the change of {}{}", texts, KUBEADM_CLUSTER)
 
 
-def _refusal_of_kubelet(host: HostView) -> tuple[str, str]:
+def _refusal_of_kubelet(view: ClusterView, host: HostView) -> tuple[str, str]:
     """Return the cause and the remedy for a host whose kubelet runs with its former settings again."""
     has_own_settings = bool(host.kubelet_text) or (host.facts is not None and bool(host.facts.kubelet_patch))
     fields = f"{own_field(host)} or spec.kubeadm.kubelet" if has_own_settings else "spec.kubeadm.kubelet"
+    if changed_options(view, host):
+        fields = f"the flags or patches in spec.kubeadm.{host.kubeadm_document}, or of {fields}"
     cause = f"the kubelet of {host.name} has returned to its former settings, because it refused the new ones"
     return cause, f"correct or undo the change of {fields}"
 
@@ -55,7 +58,7 @@ def _refusal_of_kubelet(host: HostView) -> tuple[str, str]:
 def _operation(view: ClusterView, host: HostView) -> KubeadmConfigure:
     """Return the operation that applies the settings. Workers need no documents: they read them in the cluster."""
     op = KubeadmConfigure(paths.rootfs(view.name), host.name, hardened=view.state.hardened, patches=patches(view, host))
-    op = replace(op, kubelet=kubelet_patches(view, host), states=states_to_delete(view, host))
+    op = replace(op, kubelet=kubelet_patches(view, host), states=states_to_delete(view, host), flags=flag_change(view, host))
     if not host.is_control_plane:
         return op
     cluster = cluster_inputs(view)

@@ -95,6 +95,7 @@ def _join_operation(view: ClusterView, host: HostView, discovery: Discovery) -> 
         kubelet=kubelet_patches(view, host),
         network_images=images if len(images) <= most_images else (),
         cni_config_last=cni_config_last,
+        registration=view.updates.registrations["join"].text,
     )
 
 

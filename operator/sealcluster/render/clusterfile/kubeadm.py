@@ -249,11 +249,20 @@ class _Splitter:
             del document["cgroupDriver"]
         if (domain := document.pop("clusterDomain", None)) not in (None, "", Network().dns_domain):
             self._network("dnsDomain", domain, "KubeletConfiguration.clusterDomain")
-        if (servers := document.pop("clusterDNS", None)) and servers != [self._dns_address()]:
-            self.note("KubeletConfiguration.clusterDNS is dropped: pods use the tenth address of the service network")
+        self._cluster_dns(document)
         for name, value in _UNHARDENED.items():
             if document.get(name) == value:
                 self.note(f"KubeletConfiguration.{name} turns off a hardened default: remove it unless you need that")
+
+    def _cluster_dns(self, document: Document) -> None:
+        """Keep only name servers that somebody has chosen. sealos writes kubeadm's default address, whatever the service network is."""
+        servers = document.pop("clusterDNS", None)
+        if not servers or servers == [self._dns_address()]:
+            return
+        if servers == ["10.96.0.10"]:
+            self.note("KubeletConfiguration.clusterDNS is dropped: pods use the tenth address of the service network")
+        else:
+            document["clusterDNS"] = servers
 
     def _wrong_driver(self, driver: object) -> bool:
         if driver != "cgroupfs" or self.around.runtime_uses_cgroupfs:

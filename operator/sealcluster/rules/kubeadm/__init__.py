@@ -8,6 +8,7 @@ A *patch* changes what kubeadm writes on one host.
 - Which settings in `spec.kubeadm` contradict the hosts or the pod network? `kubeadm_conflicts.py`
 - What does a valid spec say in vain, so that it gets a warning? `spec_doubts.py`
 - Which settings does the kubelet of one host get? `kubelet_settings.py`
+- How do its flags change, and which edits of `init` and `join` are refused? `kubelet_flags.py`
 - Do new settings of a kubelet leave less room for pods, so that they need a drain? `kubelet_capacity.py`
 - Which version does a host run, and to which one does kubeadm upgrade it next? `kubernetes_versions.py`
 - Which taints must a Node have? `taints.py`

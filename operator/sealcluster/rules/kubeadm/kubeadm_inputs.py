@@ -120,7 +120,7 @@ def patches(view: ClusterView, host: HostView) -> str:
 
     The host that ran `kubeadm init` has it from the InitConfiguration, all others from the JoinConfiguration.
     """
-    return patches_directory(cluster_inputs(view), init=not host.done(JOIN_JOB))
+    return patches_directory(cluster_inputs(view), init=host.kubeadm_document == "init")
 
 
 def _cri_socket_url(value: str) -> str:

@@ -11,6 +11,7 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import Any
 
+from sealcluster.api.registration import flag_name, flag_names
 from sealcluster.core.host_view import HostView
 from sealcluster.core.ops import KubeletPatches
 from sealcluster.core.paths import KUBEADM_PATCHES
@@ -22,6 +23,7 @@ from sealcluster.render.kubeadm.merge import merge
 from sealcluster.render.kubeadm.protection import SMALLEST_RESERVATION, host_protection, shared_protection
 from sealcluster.rules.kubeadm.kubeadm_inputs import image_documents, node_inputs
 from sealcluster.rules.kubeadm.kubelet_capacity import FIELDS, narrowing_fields, outdated_states
+from sealcluster.rules.kubeadm.kubelet_flags import options_that_need_a_drain, states_outdated_by_flags
 
 _UNUSABLE_ADDRESSES = 3
 """Of a Node's subnet: the network's, the gateway's and the broadcast address."""
@@ -87,14 +89,16 @@ def fields_that_need_a_drain(view: ClusterView, host: HostView) -> list[str]:
     known = view.updates.narrowing_settings
     if host.name not in known:
         present = _present(host)
-        known[host.name] = narrowing_fields(present, wanted_capacity(view, host)) if present else []
+        fields = narrowing_fields(present, wanted_capacity(view, host)) if present else []
+        known[host.name] = fields + options_that_need_a_drain(view, host)
     return known[host.name]
 
 
 def states_to_delete(view: ClusterView, host: HostView) -> tuple[str, ...]:
     """Return the files in the kubelet's directory with which it would not start under the spec's settings."""
     present = _present(host)
-    return outdated_states(present, wanted_capacity(view, host)) if present else ()
+    of_fields = outdated_states(present, wanted_capacity(view, host)) if present else ()
+    return tuple(sorted({*of_fields, *states_outdated_by_flags(view, host)}))
 
 
 def kubelet_warnings(view: ClusterView) -> Iterator[str]:
@@ -107,11 +111,17 @@ def kubelet_warnings(view: ClusterView) -> Iterator[str]:
         by_letters = {flag.replace("-", ""): flag for flag in flags}
         for name in own:
             if flag := by_letters.get(name.lower()):
-                yield f"{own_field(host)}.{name} has no effect: remove the flag {flag} from /var/lib/kubelet/kubeadm-flags.env on {host.name}"
+                yield f"{own_field(host)}.{name} has no effect: remove the flag {flag} from {_origin(view, host, flag)}"
         addresses = _pod_addresses(view, host)
         most_pods = own.get("maxPods")
         if addresses and isinstance(most_pods, int) and most_pods > addresses:
             yield f"{own_field(host)}.maxPods is {most_pods}, but the Node's subnet has addresses for only {addresses} pods"
+
+
+def _origin(view: ClusterView, host: HostView, flag: str) -> str:
+    """Return where a person removes a flag that the host's kubelet has."""
+    is_of_spec = flag_name(flag) in flag_names(view.updates.given_registration(host).flags)
+    return f"spec.kubeadm.{host.kubeadm_document}" if is_of_spec else f"/var/lib/kubelet/kubeadm-flags.env on {host.name}"
 
 
 def _pod_addresses(view: ClusterView, host: HostView) -> int:

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from sealcluster.api.hosts import TaintEffect
+from sealcluster.api.registration import TEMPORARY_TAINTS
 from sealcluster.core.cluster_facts import NodeFacts
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images.resolved import version_numbers
@@ -14,9 +15,6 @@ from sealcluster.rules.names import CONTROL_PLANE_TAINTS
 
 Taint = tuple[str, str, str]
 """The key, value and effect of a taint. Key and effect identify it."""
-
-_TEMPORARY = ("node.kubernetes.io/", "node.cloudprovider.kubernetes.io/", "node.cilium.io/")
-"""Prefixes of the taints that controllers set while a Node starts, is drained or is sick."""
 
 
 def wanted_taints(view: ClusterView, host: HostView, node: NodeFacts) -> tuple[Taint, ...] | None:
@@ -59,7 +57,7 @@ def taint_warnings(view: ClusterView) -> Iterator[str]:
     obstacles: set[str] = set()
     for taints in _future_taints(view):
         repelling = {key for key, _, effect in taints if effect != TaintEffect.PREFER_NO_SCHEDULE}
-        lasting = {key for key in repelling if not key.startswith(_TEMPORARY)}
+        lasting = {key for key in repelling if not key.startswith(TEMPORARY_TAINTS)}
         if not lasting:
             return
         obstacles |= lasting

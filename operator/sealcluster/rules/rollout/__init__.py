@@ -11,6 +11,7 @@ point, so its progress is read from the hosts' journals.
 - Does a host need an update or a drain, and how far has it come? `progress.py`
 - Do the binaries of the next version accept the cluster's flags and feature gates? `flag_check.py`
 - Do clients still use APIs that the upgrade removes? `removed_apis.py`
+- Which edits by hand to CoreDNS and kube-proxy does an update overwrite? `overwritten_edits.py`
 - Which updates go ahead while evicted pods could not return? `cures.py`
 - Is there enough disk space for the update? `disks.py`
 - Will containerd start with its next configuration? `containerd.py`

@@ -65,6 +65,8 @@ def hosts_digest(view: ClusterView) -> str:
     parts += [view.updates.control_plane_settings, task_text(view) or "", *_file_settings(view)]
     parts += sorted(f"{host.name}={host.kubelet_text}" for host in view.spec.hosts if host.kubelet_text)
     parts += scripts_to_approve(view)
+    if view.updates.registrations != view.updates.first_registrations:  # otherwise an approval given to an earlier release stays valid
+        parts += [registration.text for registration in view.updates.registrations.values()]
     return digest(*parts)[:PLAN_DIGEST_LENGTH]
 
 

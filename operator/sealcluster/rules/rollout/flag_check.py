@@ -10,6 +10,7 @@ from typing import Any
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.kubeadm import ETCD_TUNING
+from sealcluster.api.registration import JOIN_ONLY_FLAGS
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images.resolved import version_numbers
@@ -160,8 +161,7 @@ def refused_flags(view: ClusterView, phase: str) -> Iterator[Problem]:
     for setting in refused:
         refusals.append(f"{setting.program} {answers.refused[setting.key]} {setting.title} ({setting.path})")
         remedies.append(_remedy(view, setting, is_in_use=setting in in_use))
-    # The spec's flags for the kubelet reach only hosts that join, so one edit can remove them.
-    for_new_hosts = [setting for setting in refused if setting in wanted and setting.path.endswith(_JOIN_FLAGS)]
+    for_new_hosts = [setting for setting in refused if setting in wanted and _is_only_for_joins(setting)]
     remedies += [_remedy(view, setting, is_in_use=False) for setting in for_new_hosts]
     text = f"Kubernetes {view.version} would not start: {', '.join(dict.fromkeys(refusals))}"
     remedy = "; ".join(dict.fromkeys(remedies))
@@ -188,9 +188,14 @@ def _remedy(view: ClusterView, setting: Setting, *, is_in_use: bool) -> str:
     go_back = f"set spec.images back to {view.state.version}"
     if setting.path.endswith(_ETCD_FLAGS) and setting.name not in ETCD_TUNING:
         return f"{go_back}, because the settings of etcd cannot be changed"
-    if setting.path.endswith((_INIT_FLAGS, _JOIN_FLAGS)):
+    if _is_only_for_joins(setting):
         return f"remove {setting.name} from {KUBELET_FLAGS} on the hosts that have it"
     return f"hosts are upgraded with the settings that they have, so {go_back} and remove what is named; upgrade when the cluster is Ready"
+
+
+def _is_only_for_joins(setting: Setting) -> bool:
+    """Return True for a flag of the kubelet that no edit of the spec takes from a joined host."""
+    return setting.path.endswith((_INIT_FLAGS, _JOIN_FLAGS)) and setting.name in JOIN_ONLY_FLAGS
 
 
 def upgrade_is_ahead(view: ClusterView) -> bool:
@@ -211,8 +216,10 @@ def upgrade_is_ahead(view: ClusterView) -> bool:
 
 
 def _wanted_settings(view: ClusterView) -> list[Setting]:
-    """Return the settings that the spec gives to hosts. No host gets those of `kubeadm init` any more."""
-    return _settings_in(view, view.spec.kubeadm.dump(), only_on_hosts=(_INIT_FLAGS,))
+    """Return the settings that the spec gives to hosts. Of `init`, those count that the first host gets with its next settings."""
+    has_first_host = any(host.kubeadm_document == "init" for host in view.joined_control_plane)
+    settings = _settings_in(view, view.spec.kubeadm.dump())
+    return [each for each in settings if not each.path.endswith(_INIT_FLAGS) or (has_first_host and not _is_only_for_joins(each))]
 
 
 def _running_settings(view: ClusterView) -> list[Setting]:

@@ -49,9 +49,9 @@ def has_tried_settings(view: ClusterView, host: HostView) -> bool:
 
 
 def reason_to_await_kubelet_settings(view: ClusterView) -> Wait | None:
-    """Return what a worker's join waits for while the cluster stores settings that a kubelet has refused, or None.
+    """Return what a worker's join waits for while it would get flags or stored settings that a kubelet has refused, or None.
 
-    The first control-plane host that accepts them stores them, and no other host takes that back. A kubelet that joins
+    The first control-plane host that accepts settings stores them, and no other host takes that back. A kubelet that joins
     has no former settings to return to. The journals tell of the refusal, so a new operator knows it too.
     """
     refusing = view.updates.refusing_kubelets
@@ -63,11 +63,20 @@ def reason_to_await_kubelet_settings(view: ClusterView) -> Wait | None:
     outdated = next((host.name for host in serving if host.name in unconfigured), None)
     for host in refusing:
         if has_tried_settings(view, host):
+            if _has_refused_flags_of_joins(view, host):
+                return waits.for_step(f"{host.name} to accept the kubelet's flags in spec.kubeadm.join", "rollout", host.name)
             if is_stored:
                 return waits.for_step(f"{host.name} to accept the kubelet settings that the cluster stores", "rollout", host.name)
         elif outdated is not None and not host.is_control_plane:  # the spec was corrected, and the cluster does not store that yet
             return waits.update(outdated)
     return None
+
+
+def _has_refused_flags_of_joins(view: ClusterView, host: HostView) -> bool:
+    """Return True if a joining host would get one of the new flags with which this kubelet has not started."""
+    updates = view.updates
+    new_flags = set(updates.registration(host).flags) - set(updates.given_registration(host).flags)
+    return not new_flags.isdisjoint(updates.registrations["join"].flags)
 
 
 def _shared_settings_changed(view: ClusterView) -> bool:

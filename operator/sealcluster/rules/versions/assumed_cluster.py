@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from sealcluster.api import ClusterImage, Reboot, SealClusterSpec
+from sealcluster.api import ClusterImage, Host, Reboot, SealClusterSpec
 from sealcluster.core.cluster_facts import ClusterFacts, NodeFacts
 from sealcluster.core.digest import digest
 from sealcluster.core.errors import TerminalError
@@ -17,7 +17,7 @@ from sealcluster.core.facts import HostFacts, JournalEntry, ManagedFile
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images.builtin import KUBERNETES, is_built_in, is_chart
 from sealcluster.core.images.resolved import ImageInfo, Part
-from sealcluster.core.journal_steps import INIT_SCRIPT, JOIN_JOB, ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB, SETTINGS_JOB
+from sealcluster.core.journal_steps import INIT_JOB, INIT_SCRIPT, JOIN_JOB, ROOTFS_FILES_JOB, ROOTFS_PARTS_JOB, SETTINGS_JOB
 from sealcluster.core.kubeadm.api_server_files import digests
 from sealcluster.core.network.network_plugins import network_entries
 from sealcluster.core.state import StateRecord
@@ -72,12 +72,17 @@ class AssumedCluster:
         """Return the views of both manifests, which are those of the edit or of a step of it. Both have only the hosts that stay."""
         staying = staying_hosts(former.spec, edited.spec)
         blank = HostFacts("", "", "", _ARCH, 0.0, cpus=self.assumption.cpus, memory_mib=self.assumption.memory_mib)
-        joined = replace(blank, journal=_journal({JOIN_JOB: ""}))
-        old = self._view(former, {host.name: HostView(host.name, host, facts=joined) for host, _ in staying})
+        joined = {host.name: HostView(host.name, host, facts=replace(blank, journal=self._first_jobs(host))) for host, _ in staying}
+        old = self._view(former, joined)
         has_ignored_reboots = self.assumption.is_worst and former.spec.rollout.reboot is not Reboot.IF_REQUIRED
         blank = replace(blank, reboot_required=has_ignored_reboots)
         hosts = {host.name: HostView(host.name, host, facts=_up_to_date(old, old.hosts[host.name], blank)) for _, host in staying}
         return old, self._view(edited, hosts)
+
+    def _first_jobs(self, host: Host) -> dict[str, JournalEntry]:
+        """Return the journal of a host that has just joined. Any control-plane host may be the one that ran `kubeadm init`, or none."""
+        ran_init = host.is_control_plane and self.assumption.is_worst
+        return _journal(dict.fromkeys((JOIN_JOB, INIT_JOB) if ran_init else (JOIN_JOB,), ""))
 
     def nodes(self) -> ClusterFacts:
         """Return the Nodes during the rollout. Hosts join, leave and get their taints meanwhile, so at worst all of that comes in time."""
@@ -143,7 +148,7 @@ def _up_to_date(view: ClusterView, host: HostView, blank: HostFacts) -> HostFact
     updates = view.updates
     revision = updates.revision(host)
     done = {
-        JOIN_JOB: "",
+        **dict.fromkeys(host.facts.journal if host.facts else (), ""),
         ROOTFS_PARTS_JOB: revision.parts,
         ROOTFS_FILES_JOB: updates.rootfs_digests[host.name],
         INIT_SCRIPT: revision.init,
@@ -152,6 +157,8 @@ def _up_to_date(view: ClusterView, host: HostView, blank: HostFacts) -> HostFact
     }
     files = {path: ManagedFile(content or "", content) for path, content in digests(updates.api_server_files).items()}
     capacity = json.dumps(wanted_capacity(view, host), default=str)
+    registration = updates.registration(host)
+    blank = replace(blank, registration=registration, kubelet_flags=" ".join(registration.flags))
     return replace(blank, journal=_journal(done), files=files, kubelet_patch=host.kubelet_text, kubelet_capacity=capacity)
 
 

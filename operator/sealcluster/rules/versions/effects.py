@@ -21,6 +21,7 @@ from sealcluster.rules.add_ons.inputs import given_values
 from sealcluster.rules.add_ons.network_updates import is_network, settings_digest
 from sealcluster.rules.hosts.operating_system import reason_for_os_work
 from sealcluster.rules.kubeadm.kubeadm_inputs import cluster_inputs, has_addon
+from sealcluster.rules.kubeadm.kubelet_flags import is_about_capacity
 from sealcluster.rules.kubeadm.kubelet_settings import wanted_capacity
 from sealcluster.rules.removal.local_volumes import keeps_its_pods
 from sealcluster.rules.rollout.approval import missing_approval
@@ -88,6 +89,7 @@ _ADDRESS = "only the hosts tell which node address they have now"
 _NETWORK = "only the cluster knows which image and variables the pod network uses now"
 _OTHER_NODES = "it depends on whether another Node takes pods by then"
 _WAITING = "only the cluster knows what waits for this"
+_FIRST_HOST = "only the cluster knows which host ran kubeadm init"
 _UNSEEN = "only the cluster knows its present settings"
 
 
@@ -220,7 +222,8 @@ def _events(cluster: AssumedCluster, nodes: ClusterFacts, before: Manifest, afte
             kind = Kind.UPDATE_IN_PLACE if keeps_its_pods(new, host) else Kind.DRAIN
             yield _Event(kind, host.name), _Terms(window if doubt == _REBOOT else waits, doubt)
         parts = [*([KUBELET] if needs_settings(new, host) else []), *(restarted if host.is_control_plane else [])]
-        yield from ((_Event(Kind.RESTART, host.name, part), _Terms(waits, _UNSEEN)) for part in parts)
+        doubt = _FIRST_HOST if host.is_control_plane and old.updates.registrations != new.updates.registrations else _UNSEEN
+        yield from ((_Event(Kind.RESTART, host.name, part), _Terms(waits, doubt)) for part in parts)
     if _restarts_kube_proxy(old, new):
         yield _Event(Kind.RESTART, subject=KUBE_PROXY), _Terms(waits)
     yield from _applications(old, new, waits, is_worst=is_worst)
@@ -241,6 +244,8 @@ def _cause_of_drain(old: ClusterView, new: ClusterView, host: HostView, *, is_wo
         return ""
     if is_held_back(old, former):
         return _MISSED
+    if needs_settings(new, host) and any(map(is_about_capacity, new.updates.registration(host).flags)):
+        return _ROOM  # a host that an earlier release has joined may lack this flag
     may_have_own_defaults = new.rootfs is not None and not is_built_in(new.rootfs.ref)
     return _ROOM if may_have_own_defaults and wanted_capacity(old, former) != wanted_capacity(new, host) else ""
 

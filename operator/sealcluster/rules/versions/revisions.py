@@ -14,6 +14,7 @@ from sealcluster.core.objects import short_list
 from sealcluster.core.state.add_ons import NetworkRecord
 from sealcluster.core.versions.upgrade_path import MAX_KUBELET_SKEW, kubelet_skew
 from sealcluster.rules.add_ons.single_network import rival_of, second_network_error
+from sealcluster.rules.kubeadm.kubelet_flags import unreachable_edits
 from sealcluster.rules.versions.releases import root_entry, version_in
 
 
@@ -63,7 +64,8 @@ def changes(before: SealClusterSpec, after: SealClusterSpec | None) -> Iterator[
         text = f"{len(leaving)} of {len(before.hosts)} hosts would be drained and wiped: put their entries back, or pass --allow-removals"
         yield Change("LargeRemoval", "spec.hosts", text, {})
     yield from (Change("ImpossibleRemoval", error.field, error.message, {}) for error in impossible_removals(before, after))
-    yield from (Change("ImmutableField", error.field, error.message, {}) for error in validate_change(made_from(before), after))
+    refused = validate_change(made_from(before), after) or unreachable_edits(after, before.kubeadm.dump())
+    yield from (Change("ImmutableField", error.field, error.message, {}) for error in refused)
     yield from _version_steps(before, after)
     yield from _held_too_far_back(before, after)
     yield from _lowered_minimums(before, after)

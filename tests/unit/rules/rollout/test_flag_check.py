@@ -77,7 +77,8 @@ def stored(program, name, value, field):
 FLAG = api_server({"old": "1"})
 STORED_FLAG = stored("kube-apiserver", "old", "1", "cluster.apiServer.extraArgs")
 ETCD = {"cluster": {"etcd": {"local": {"extraArgs": {"old": "1"}}}}}
-HAS_FLAGS = {"w1": {"kubelet_flags": "--old=1 --container-runtime=1"}, "w2": UNREACHABLE}
+HAS_FLAGS = {"w1": {"kubelet_flags": "--old=1 --container-runtime=1 --cgroup-root=1"}, "w2": UNREACHABLE}
+FIRST_HOST = {"m1": {"ran": {"kubeadm-init": "d"}}}
 GATES_OF_ALL = {"kubelet": {"featureGates": {"A": True, "B": True}}}
 OWN_GATE = {"w1": {"spec": {"kubelet": {"featureGates": {"B": False}}}}}
 
@@ -103,9 +104,10 @@ def written(question):
             ["kube-apiserver --old=1"],
         ),
         "a flag for hosts that join": (wanted(kubelet_flag("join")), ["kubelet --old=1"]),
-        "a flag of init that no kubelet has": (wanted(kubelet_flag("init")), []),
-        "a kubelet has it": (wanted(kubelet_flag("init")) | HAS_FLAGS, ["kubelet --old=1"]),
-        "the upgrade drops it": (wanted(kubelet_flag("init", "container-runtime")) | HAS_FLAGS, []),
+        "a flag of init that no host follows": (wanted(kubelet_flag("init")), []),
+        "the first host gets it": (wanted(kubelet_flag("init")) | FIRST_HOST, ["kubelet --old=1"]),
+        "a kubelet has it": (running(kubelet_flag("init")) | HAS_FLAGS, ["kubelet --old=1"]),
+        "the upgrade drops it": (wanted(kubelet_flag("init", "container-runtime")) | HAS_FLAGS | FIRST_HOST, []),
         "gates of a host": (wanted(GATES_OF_ALL | ETCD) | OWN_GATE, ["kubelet A=true B=true", "etcd --old=1", "kubelet A=true B=false"]),
         "a host has written nonsense": (
             {"w1": {"kubelet_patch": '{"featureGates": {"A": true, "a b": true, "C": null}}'}},
@@ -139,7 +141,7 @@ def answered(situation, refusing="", **more):
 
 CORRECT = "correct old in spec.kubeadm, or remove it"
 GO_BACK = "hosts are upgraded with the settings that they have, so set spec.images back to v1.34.4 and remove what is named; upgrade when the cluster is Ready"
-ON_HOSTS = "remove old from /var/lib/kubelet/kubeadm-flags.env on the hosts that have it"
+ON_HOSTS = "remove cgroup-root from /var/lib/kubelet/kubeadm-flags.env on the hosts that have it"
 NFTABLES = "NFTablesProxyMode"
 TUNING = {"cluster": {"etcd": {"local": {"extraArgs": {"heartbeat-interval": "150"}}}}}
 
@@ -153,11 +155,12 @@ TUNING = {"cluster": {"etcd": {"local": {"extraArgs": {"heartbeat-interval": "15
         "a stored flag": (STORED_FLAG, "old", GO_BACK),
         "a fixed flag of etcd": (running(ETCD), "old", "set spec.images back to v1.34.4, because the settings of etcd cannot be changed"),
         "one that may change": (running(TUNING), "heartbeat-interval", GO_BACK),
-        "a flag of a kubelet": (running(kubelet_flag("join")) | HAS_FLAGS, "old", ON_HOSTS),
+        "a flag of a kubelet": (running(kubelet_flag("join")) | HAS_FLAGS, "old", GO_BACK),
+        "one that hosts keep": (running(kubelet_flag("join", "cgroup-root")) | HAS_FLAGS, "cgroup-root", ON_HOSTS),
         "new hosts would get it too": (
-            running(kubelet_flag("join")) | wanted(kubelet_flag("join")) | HAS_FLAGS,
-            "old",
-            f"{ON_HOSTS}; {CORRECT}",
+            running(kubelet_flag("join", "cgroup-root")) | wanted(kubelet_flag("join", "cgroup-root")) | HAS_FLAGS,
+            "cgroup-root",
+            f"{ON_HOSTS}; correct cgroup-root in spec.kubeadm, or remove it",
         ),
         "a new gate of a host": (OWN_GATE, "B", "correct B in spec.hosts[].kubelet, or remove it"),
         "our own gate for nftables": (

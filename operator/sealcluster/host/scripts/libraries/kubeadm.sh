@@ -100,6 +100,7 @@ reset_kubeadm() {
 	done
 	disown_etcd_data
 	rm -rf "$R"/etc/kubernetes/*.conf "$S/requests" "$S/requests.new" "$S/manifests" "$S/restarting" "$S/on-trial" "$S/patches" "$S/kubelet-former" "$S/others-etcd-copies"
+	rm -f "$S/registration"
 	restore_foreign_files
 }
 
@@ -131,6 +132,12 @@ put_kubelet_patches() {
 		fi
 	done
 	has_own_patches || rm -rf "$S/patches"
+}
+
+# Notes the flags and the directory of patches that the spec gives this host.
+note_registration() {
+	cp in/registration "$S/registration.new" && sync "$S/registration.new" && mv "$S/registration.new" "$S/registration" && sync "$S" ||
+		fail "writing $S/registration failed: $(disk_usage "$S")"
 }
 
 has_own_patches() {

@@ -3,8 +3,10 @@
 
 # Until a kubelet has started with new settings, this directory has the former ones: `config.yaml`, the host's `patches`, and the ConfigMap
 # that the cluster had `stored`. `states` exists from the start of the change, and names the files that differ between the two.
+# `flags` and `registration` are there only from the moment at which these change.
 former_kubelet=$S/kubelet-former
 kubelet_config=$R/var/lib/kubelet/config.yaml
+kubelet_flags=$R/var/lib/kubelet/kubeadm-flags.env
 
 # Keeps the settings with which the kubelet runs, unless an earlier job has done so.
 keep_kubelet_settings() {
@@ -15,9 +17,26 @@ keep_kubelet_settings() {
 		fail "keeping the kubelet's settings failed: $(disk_usage "$S")"
 }
 
+# Keeps the kubelet's flags, and the note of those that are from the spec. An empty note stands for none.
+keep_kubelet_flags() {
+	[ -d "$former_kubelet" ] || return 0
+	{ [ ! -e "$S/registration" ] || cat "$S/registration"; } >"$former_kubelet/registration" && cp -p "$kubelet_flags" "$former_kubelet/flags.new" &&
+		flush_tree "$former_kubelet" && mv "$former_kubelet/flags.new" "$former_kubelet/flags" && sync "$former_kubelet" ||
+		fail "keeping the kubelet's flags failed: $(disk_usage "$S")"
+}
+
+# Their copy then goes, because an upgrade may change the file before the rest of the former settings is needed.
+put_former_kubelet_flags() {
+	[ -e "$former_kubelet/flags" ] || return 0
+	cp "$former_kubelet/registration" "$S/registration" && cp -p "$former_kubelet/flags" "$kubelet_flags.new" &&
+		sync "$S/registration" "$kubelet_flags.new" && mv "$kubelet_flags.new" "$kubelet_flags" && sync "${kubelet_flags%/*}" &&
+		rm "$former_kubelet/flags" && sync "$former_kubelet"
+}
+
 # A power cut may have left settings with which the kubelet does not start. Those that an upgrade has written stay unless it crashes with them.
 undo_interrupted_kubelet_change() {
-	[ -d "$former_kubelet" ] && ! cmp -s "$former_kubelet/config.yaml" "$kubelet_config" || return 0
+	[ -d "$former_kubelet" ] || return 0
+	[ -e "$former_kubelet/flags" ] || ! cmp -s "$former_kubelet/config.yaml" "$kubelet_config" || return 0
 	[ -e "$former_kubelet/states" ] || [ "$(systemctl show -p NRestarts --value kubelet.service)" -gt 0 ] 2>/dev/null || return 0
 	put_former_kubelet_config
 	systemctl restart kubelet.service
@@ -65,7 +84,7 @@ cancel_kubelet_change() {
 
 put_former_kubelet_config() {
 	delete_manager_states
-	put_former_kubelet_patches &&
+	put_former_kubelet_patches && put_former_kubelet_flags &&
 		cp -p "$former_kubelet/config.yaml" "$kubelet_config.new" && sync "$kubelet_config.new" && mv "$kubelet_config.new" "$kubelet_config" ||
 		fail "restoring the kubelet's settings failed: $(disk_usage "$R/var/lib/kubelet")"
 }

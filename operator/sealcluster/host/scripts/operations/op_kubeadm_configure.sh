@@ -1,6 +1,6 @@
 # Applies changed documents of kubeadm to the host's static pods and its kubelet.
 # Uses: kubeadm kubelet kubelet_settings leave staging upgrade api_server_files trials
-# Inputs: root node hardened patches states in/config in/trial in/files in/patch-defaults in/patch-host
+# Inputs: root node hardened patches states in/config in/trial in/files in/patch-defaults in/patch-host in/registration in/flag-names in/flags
 
 # A phase that is run by its name ignores skipPhases.
 without_kube_proxy() {
@@ -42,6 +42,39 @@ exit_if_half_applied() {
 	done
 }
 
+# Prints kubeadm's file with the flags of in/flags in place of those named in in/flag-names. A word without dashes belongs to the flag before it.
+with_new_flags() {
+	awk '
+		FILENAME == ARGV[1] { named[$0]; next }
+		FILENAME == ARGV[2] { added = $0; next }
+		!sub(/^KUBELET_KUBEADM_ARGS=/, "") { others = others $0 "\n"; next }
+		{
+			sub(/[ \t]+$/, "")
+			if (sub(/^"/, "")) sub(/"$/, "")
+			kept = ""
+			is_named = 0
+			for (i = 1; i <= NF; i++) {
+				if ($i ~ /^--/) { name = $i; sub(/=.*/, "", name); is_named = name in named }
+				if (!is_named) kept = kept " " $i
+			}
+		}
+		END { printf "KUBELET_KUBEADM_ARGS=\"%s\"\n%s", substr(kept (added == "" ? "" : " " added), 2), others }' in/flag-names in/flags "$kubelet_flags"
+}
+
+# This comes last, because kubeadm may rewrite the file, and a kubelet that restarts for the static pods must have the former flags.
+change_kubelet_flags() {
+	if [ -s in/flag-names ]; then
+		[ -e "$kubelet_flags" ] || : >"$kubelet_flags"
+		keep_kubelet_flags
+		cp -p "$kubelet_flags" "$kubelet_flags.new" && with_new_flags >"$kubelet_flags.new" && sync "$kubelet_flags.new" &&
+			mv "$kubelet_flags.new" "$kubelet_flags" && sync "${kubelet_flags%/*}" ||
+			fail "changing settings: writing $kubelet_flags failed: $(disk_usage "$R/var/lib/kubelet")"
+	elif ! cmp -s in/registration "$S/registration" && [ -e "$kubelet_flags" ]; then
+		keep_kubelet_flags
+	fi
+	note_registration
+}
+
 trap 'exit_if_half_applied $?' EXIT
 kubeadm=$R$root/bin/kubeadm
 [ -x "$kubeadm" ] || fail "changing settings: $kubeadm is missing"
@@ -72,4 +105,5 @@ if [ -s in/config ]; then
 	remove_unused_api_files
 fi
 [ -z "$hardened" ] || protect_node_files
+change_kubelet_flags
 end_kubelet_change

@@ -1,10 +1,11 @@
 # Runs `kubeadm init`, on an empty etcd or on the content of a snapshot.
 # Uses: kubeadm marking rebuild images api_server_files
-# Inputs: directory hardened snapshot member peer patches etcd_image default_quota full_percent in/config in/files in/patch-defaults in/patch-host
+# Inputs: directory hardened snapshot member peer patches etcd_image default_quota full_percent in/config in/files in/patch-defaults in/patch-host in/registration
 keep=$R$directory/etc
 mkdir -p "$keep" && chmod 700 "$keep" || fail "initializing: making $keep failed"
 put_all "$R" || fail "initializing: writing the files that the API server mounts failed"
 put_kubelet_patches
+note_registration
 combine_patches
 # kubeadm's preflight pulls only the etcd that it knows.
 [ -z "$etcd_image" ] || pull_missing "$etcd_image" || fail "initializing: pulling $etcd_image failed"

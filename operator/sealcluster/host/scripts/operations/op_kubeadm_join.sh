@@ -1,6 +1,6 @@
 # Runs `kubeadm join` on a worker or a control-plane host.
 # Uses: kubeadm marking managed hosts images api_server_files first_pods
-# Inputs: role server hardened own_address api_name api_port network_images cni_config_last patches etcd_image etcd_quota in/config in/discovery in/files in/remove in/patch-defaults in/patch-host
+# Inputs: role server hardened own_address api_name api_port network_images cni_config_last patches etcd_image etcd_quota in/config in/discovery in/files in/remove in/patch-defaults in/patch-host in/registration
 
 # Moves the certificate and the key from kubelet.conf to where kubelet renews them. With them, kubelet registers its Node as soon as an API server
 # answers. Otherwise it would first ask for a certificate, with growing delays while the host's own API server starts.
@@ -64,6 +64,7 @@ cannot_write_hosts="joining: writing /etc/hosts failed: the disk may be full"
 for image in $network_images; do pull "$image" >/dev/null 2>&1 & done
 put_all "$R" || fail "joining: writing the files of the static pods failed"
 put_kubelet_patches
+note_registration
 combine_patches
 # kubeadm's preflight pulls only the etcd that it knows.
 [ -z "$etcd_image" ] || pull_missing "$etcd_image" || fail "joining: pulling $etcd_image failed"

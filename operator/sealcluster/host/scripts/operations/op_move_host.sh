@@ -54,6 +54,8 @@ for file in "$R/etc/default/kubelet" "$R/etc/sysconfig/kubelet" "$R"/etc/systemd
 	! grep -q -s -e --node-ip "$file" || rewrite "$file" "s/--node-ip[= ][0-9a-f.:,]+ ?//g"
 done
 # This comes last, because SealCluster reads the host's address from it.
-rewrite "$flags" "s/ *--node-ip=[^ \"]*//g; s/^(KUBELET_KUBEADM_ARGS=\"?) */\\1--node-ip=$node_ips /"
+for file in "$flags" "$S/kubelet-former/flags"; do
+	rewrite "$file" "s/ *--node-ip=[^ \"]*//g; s/^(KUBELET_KUBEADM_ARGS=\"?) */\\1--node-ip=$node_ips /"
+done
 restart_kubelet
 rm -f "$S/restarting" "$S/moving"

@@ -63,7 +63,7 @@ for name in ca sa front-proxy-ca front-proxy-client apiserver apiserver-etcd-cli
 	set_aside "$pki/$name.crt" "$pki/$name.key" "$pki/$name.pub"
 done
 set_aside "$pki/etcd" "$pki/successors" "$R"/var/lib/kubelet/*_state
-for name in manifests restore requests requests.new restarting on-trial patches kubelet-former; do set_aside "$S/$name"; done
+for name in manifests restore requests requests.new restarting on-trial patches registration kubelet-former; do set_aside "$S/$name"; done
 
 # The new Node gets another pod CIDR. With a configuration that names the former one, the first pod would give the bridge a wrong address before
 # the network's agent has written the new one.

@@ -92,7 +92,14 @@ fi
 show owner "$S/owner"
 show fence "$S/fence"
 show generation "$S/generation"
-show kubelet-flags "$R/var/lib/kubelet/kubeadm-flags.env"
+# Until the kubelet has started with new flags, the former ones count.
+if [ -e "$S/kubelet-former/flags" ]; then
+	show kubelet-flags "$S/kubelet-former/flags"
+	show registration "$S/kubelet-former/registration"
+else
+	show kubelet-flags "$R/var/lib/kubelet/kubeadm-flags.env"
+	show registration "$S/registration"
+fi
 show kubelet-patch "$S/patches/3-host/kubeletconfiguration+merge.json"
 command -v curl >/dev/null 2>&1 || section no-curl
 command -v openssl >/dev/null 2>&1 || section no-openssl
