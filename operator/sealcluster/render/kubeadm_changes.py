@@ -26,7 +26,12 @@ _KUBELET: generated.Defaults = {
     "resolvConf": ("/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"),
     "containerRuntimeEndpoint": ("unix:///run/containerd/containerd.sock", "unix:///var/run/containerd/containerd.sock"),
 }
-_KUBE_PROXY: generated.Defaults = {**foreign.KUBE_PROXY_DEFAULTS, "clientConnection.kubeconfig": ("/var/lib/kube-proxy/kubeconfig.conf",)}
+_KUBE_PROXY: generated.Defaults = {
+    **foreign.KUBE_PROXY_DEFAULTS,
+    "clientConnection.kubeconfig": ("/var/lib/kube-proxy/kubeconfig.conf",),
+    "clientConnection.burst": (10, 0),
+    "clientConnection.qps": (5, 0),
+}
 """Values that nobody has chosen: kubeadm or sealos writes them by itself."""
 _NOT_SETTINGS = ("apiVersion", "kind", "extraArgs", "extraVolumes", "certSANs", "serverCertSANs", "peerCertSANs")
 """Fields that are not compared as such. Flags and volumes show in the static pods, and renewals keep all names."""

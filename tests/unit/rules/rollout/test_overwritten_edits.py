@@ -50,6 +50,7 @@ STRICT = {"ipvs": {"strictARP": True}}
 def test_edits_of_kube_proxy(manager, situation, lost):
     view = view_of({"spec": {"network": {"proxyMode": "iptables"}}}, situation)
     stored = {"kind": "KubeProxyConfiguration", "mode": "", "bindAddress": "0.0.0.0", "configSyncPeriod": "0s", **STRICT}
+    stored["clientConnection"] = {"burst": 0, "qps": 0}  # kubeadm also stores what nobody has set
     assert hand_edits(view, {}, managed(manager, "f:data", {"f:config.conf": {}}), stored).proxy == lost
 
 
