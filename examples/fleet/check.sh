@@ -43,6 +43,7 @@ build_earlier() {
 extract "$revision" "$work/tree"
 build "$work/tree" "$work/previous" build_earlier
 build . "$work/proposed" false
+kubectl kustomize clusters >/dev/null # Argo CD applies nothing while this fails
 
 cd "$work"
 sealcluster validate -f proposed --previous previous "$@"

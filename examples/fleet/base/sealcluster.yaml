@@ -6,7 +6,8 @@ metadata:
   labels:
     sealcluster.io/argocd: "true"
   annotations:
-    argocd.argoproj.io/sync-options: Prune=confirm,Delete=confirm
+    # With Prune=confirm, one removed overlay would hold up the commits for all clusters.
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   images:
   - {name: kubernetes, ref: "kubernetes:v1.37.3"}

@@ -1,20 +1,28 @@
-"""What docs/gitops.md says of Argo CD and needs no machine, seen with the real one: the test writes the status that an operator would write."""
+"""What the manual says of Argo CD and needs no machine, seen with the real one: the test writes the status that an operator would write."""
 
 import json
+import shlex
+import shutil
 
 import pytest
 import yaml
 
 from labkit import full_specs
+from labkit.docs import section_blocks
+from labkit.fleet import FLEET, document
 from labkit.gitops_platform import PACK, example
 from labkit.plane import fresh_plane
 from labkit.product import wait_for
 from sealab.argocd import NAMESPACE, QUICKEST, VERSION, ArgoCD
 from sealab.argocd.git import Repository
+from sealcluster.api import exports
+from sealcluster.rules.commands import annotate_command
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]
 
 APPLICATIONS = f"/apis/argoproj.io/v1alpha1/namespaces/{NAMESPACE}/applications"
+DEMO, STAGING, PROD = ("demo", "clusters"), ("staging", "staging"), ("prod", "prod")
+"""Names and namespaces."""
 FILE = "clusters/demo/sealcluster.yaml"
 LATER = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "later", "annotations": {"argocd.argoproj.io/sync-wave": "1"}}}
 WORKING = {"Reconciling": "True", "Stalled": "False", "Ready": "False"}
@@ -28,12 +36,13 @@ class Desk:
     def __init__(self, plane, argocd, repository):
         self.plane, self.argocd, self.repository = plane, argocd, repository
         self.cluster = example("cluster/sealcluster.yaml")
+        self.application = "cluster-demo"
 
     def apply(self, document):
         """kubectl apply, with every mention of a repository replaced by ours."""
         text = json.dumps(document)
-        for url in ("https://git.example/platform/clusters.git", "https://git.example/platform/addons.git"):
-            text = text.replace(url, self.repository.url)
+        for name in ("clusters", "addons", "fleet"):
+            text = text.replace(f"https://git.example/platform/{name}.git", self.repository.url)
         self.plane.kubectl("apply", "-f", "-", input=text)
 
     def patch(self, kind, name, namespace, body, *more):
@@ -43,28 +52,23 @@ class Desk:
         done = self.plane.kubectl("get", kind, name, "-n", namespace, "-o", "json", "--ignore-not-found")
         return json.loads(done.stdout or "{}")
 
-    def seal(self):
-        return self.seen("sealcluster", "demo", "clusters")
+    def seal(self, cluster=DEMO):
+        return self.seen("sealcluster", *cluster)
 
-    def generation(self):
-        return self.seal().get("metadata", {}).get("generation")
+    def generation(self, cluster=DEMO):
+        return self.seal(cluster).get("metadata", {}).get("generation")
 
-    def says(self, conditions):
+    def says(self, conditions, cluster=DEMO):
         """The operator's status about the spec as it is now."""
         rows = [
             {"type": t, "status": s, "reason": "Lab", "message": "lab", "lastTransitionTime": "2026-01-01T00:00:00Z"}
             for t, s in conditions.items()
         ]
-        self.patch(
-            "sealcluster",
-            "demo",
-            "clusters",
-            {"status": {"observedGeneration": self.generation(), "conditions": rows}},
-            "--subresource=status",
-        )
+        status = {"observedGeneration": self.generation(cluster), "conditions": rows}
+        self.patch("sealcluster", *cluster, {"status": status}, "--subresource=status")
 
-    def app(self, name="cluster-demo"):
-        return self.seen("application", name, NAMESPACE)
+    def app(self, name=""):
+        return self.seen("application", name or self.application, NAMESPACE)
 
     def state(self):
         """Sync, health and the running operation of the Application."""
@@ -98,7 +102,7 @@ class Desk:
 
     def terminate(self):
         """What `argocd app terminate-op` does."""
-        self.patch("application", "cluster-demo", NAMESPACE, {"status": {"operationState": {"phase": "Terminating"}}})
+        self.patch("application", self.application, NAMESPACE, {"status": {"operationState": {"phase": "Terminating"}}})
 
 
 @pytest.fixture
@@ -250,3 +254,106 @@ def test_specs_with_every_field_stay_synced_and_what_a_commit_removes_goes(desk)
         until_synced("first-option", revision)
     assert stored("first-option") == {(1, False, "Reset")}, "this Argo CD notices a return to a default without IncludeMutationWebhook"
     assert desk.seen("sealcluster", "full-0", "clusters")["spec"]["paused"] is True
+
+
+def test_prod_gets_a_commit_once_staging_is_healthy_and_keeps_its_requests(desk):
+    """Syncs examples/fleet, without the ExternalSecrets that the lab cannot serve."""
+    desk.application = "clusters"
+    shutil.copytree(FLEET, desk.repository.folder, dirs_exist_ok=True)
+    overlays = {f"clusters/{name}/kustomization.yaml" for name in ("staging", "prod")}
+    desk.repository.commit("the example", {name: yaml.safe_dump(document(name) | {"resources": ["../../base"]}) for name in overlays})
+    application = document("argocd/clusters.yaml")
+    application["spec"]["syncPolicy"]["retry"]["backoff"]["maxDuration"] = "3s"
+    desk.apply(application)
+    desk.until("staging to be created", lambda: desk.seal(STAGING))
+    waits_for_staging(desk)
+    assert not desk.seal(PROD)
+    desk.says(READY, STAGING)
+    desk.until("prod to be created", lambda: desk.seal(PROD))
+    desk.says(READY, PROD)
+    desk.until_state(sync="Synced", health="Healthy", phase="Succeeded")
+
+    requests = {annotation: "a-value" for name, annotation in vars(exports).items() if name.endswith("_ANNOTATION")}
+    assert exports.APPROVE_ANNOTATION in requests
+    (pause,) = section_blocks("gitops.md", "Requests and pauses")
+    commands = [annotate_command(*PROD, name, value) for name, value in requests.items()]
+    for command in [*commands, pause.replace("clusters", "prod").replace("demo", "prod")]:
+        desk.plane.kubectl(*shlex.split(command)[1:])
+    heals_only_the_hosts(desk, requests)
+
+    # neither a running nor a failed upgrade of staging reaches prod
+    first = kubernetes_of(desk, PROD)
+    commit_kubernetes(desk, "kubernetes:v1.99.1")
+    waits_for_staging(desk)
+    desk.says(STALLED, STAGING)
+    desk.until("a second attempt to fail", lambda: desk.app()["status"]["operationState"].get("retryCount", 0) >= 2)
+    assert kubernetes_of(desk, PROD) == first
+    commit_kubernetes(desk, "kubernetes:v1.99.2")
+    waits_for_staging(desk)
+    assert kubernetes_of(desk, PROD) == first
+    desk.says(READY, STAGING)
+    desk.until("prod to follow", lambda: kubernetes_of(desk, PROD) == "kubernetes:v1.99.2")
+    desk.until_state(sync="Synced", phase="Succeeded")
+    assert has_requests(desk, requests)
+
+    desk.patch("application", desk.application, NAMESPACE, {"spec": {"syncPolicy": {"syncOptions": None}}})  # client-side apply
+    heals_only_the_hosts(desk, requests)
+    is_passed_as_the_manual_says(desk)
+    stays_without_its_overlay(desk)
+
+
+def is_passed_as_the_manual_says(desk):
+    """An urgent commit reaches prod while staging still works."""
+    commit_kubernetes(desk, "kubernetes:v1.99.3")
+    waits_for_staging(desk)
+    terminate, sync = (shlex.split(line)[1:] for line in section_blocks("fleet.md", "Upgrade in order")[0].splitlines())
+    desk.argocd.cli(*terminate)
+    desk.until_state(phase="Failed")
+    assert kubernetes_of(desk, PROD) == "kubernetes:v1.99.2"
+    desk.argocd.cli(*sync, "--async")
+    desk.until("prod to pass staging", lambda: kubernetes_of(desk, PROD) == "kubernetes:v1.99.3")
+
+
+def stays_without_its_overlay(desk):
+    """A cluster that leaves Git stays, and holds up no commit."""
+    desk.says(READY, STAGING)
+    only_staging = document("clusters/kustomization.yaml") | {"resources": ["staging"]}
+    desk.repository.commit("without prod", {"clusters/kustomization.yaml": yaml.safe_dump(only_staging)})
+    commit_kubernetes(desk, "kubernetes:v1.99.4")
+    desk.says(READY, STAGING)
+    desk.until_state(phase="Succeeded")
+    assert "deletionTimestamp" not in desk.seal(PROD)["metadata"] | desk.seen("namespace", "prod", "prod")["metadata"]
+
+
+def kubernetes_of(desk, cluster):
+    return desk.seal(cluster)["spec"]["images"][0]["ref"]
+
+
+def commit_kubernetes(desk, ref):
+    """Changes the version in the fleet's base, and waits until staging has it."""
+    base = document("base/sealcluster.yaml")
+    base["spec"]["images"][0]["ref"] = ref
+    desk.repository.commit(ref, {"base/sealcluster.yaml": yaml.safe_dump(base)})
+    desk.until(f"staging to get {ref}", lambda: kubernetes_of(desk, STAGING) == ref)
+
+
+def waits_for_staging(desk):
+    """Staging's status is still that of the former spec, and then says that it works."""
+    waiting = {"phase": "Running", "message": "waiting for healthy state of sealcluster.io/SealCluster/staging"}
+    desk.until_state(**waiting)
+    desk.says(WORKING, STAGING)
+    desk.looked_again()
+    desk.until_state(**waiting)
+
+
+def heals_only_the_hosts(desk, requests):
+    hosts = desk.seal(PROD)["spec"]["hosts"]
+    desk.patch("sealcluster", *PROD, {"spec": {"hosts": hosts[:-1]}})
+    desk.until("self-healing to bring the host back", lambda: desk.seal(PROD)["spec"]["hosts"] == hosts)
+    desk.until_state(sync="Synced", phase="Succeeded")
+    assert has_requests(desk, requests)
+
+
+def has_requests(desk, requests):
+    prod = desk.seal(PROD)
+    return prod["spec"]["paused"] and requests.items() <= prod["metadata"]["annotations"].items()

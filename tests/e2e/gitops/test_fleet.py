@@ -59,7 +59,7 @@ def test_an_overlay_that_loses_hosts_waits_for_consent_and_labels_select_the_clu
 
 
 def is_created(platform):
-    """The example's ApplicationSets make a cluster of the overlay `staging`, and register it with its label."""
+    """The example's Application makes a cluster of the overlay `staging`, which is registered with its label."""
     lab = platform.here.site.document(["m1"], ["m2", "m3"], images=IMAGES)["spec"]
     base, patch, overlay = (document(name) for name in ("base/sealcluster.yaml", PATCH, f"clusters/{NAME}/kustomization.yaml"))
     patch["spec"]["hosts"] = [{"name": host["name"], "address": host["address"]} for host in lab["hosts"]]
@@ -67,10 +67,12 @@ def is_created(platform):
     base["spec"] |= {"images": lab["images"], "ssh": lab["ssh"], "kubeadm": lab["kubeadm"], "hosts": placeholders}
     overlay["resources"].remove("ssh.yaml")
     files = {"base/sealcluster.yaml": base, PATCH: patch, f"clusters/{NAME}/kustomization.yaml": overlay}
-    no_prod = {f"clusters/prod/{path.name}": None for path in (platform.repository.folder / "clusters/prod").iterdir()}
-    revision = platform.repository.commit("the lab", {name: yaml.safe_dump(content) for name, content in files.items()} | no_prod)
-    for name in ("argocd/clusters.yaml", "argocd/prod-apps.yaml"):
-        platform.apply(json.loads(json.dumps(document(name)).replace("https://git.example/platform/fleet.git", platform.repository.url)))
+    files["clusters/kustomization.yaml"] = document("clusters/kustomization.yaml") | {"resources": [NAME]}
+    revision = platform.repository.commit("the lab", {name: yaml.safe_dump(content) for name, content in files.items()})
+    application = document("argocd/clusters.yaml")
+    application["metadata"]["name"] = APPLICATION  # the name under which Platform looks for it
+    for each in (application, document("argocd/prod-apps.yaml")):
+        platform.apply(json.loads(json.dumps(each).replace("https://git.example/platform/fleet.git", platform.repository.url)))
     platform.until("created: applied", lambda: platform.seal(NAME))
     platform.until("created: Ready", lambda: is_ready(platform.seal(NAME)), LONG)
     platform.until("created: Healthy", lambda: platform.synced(NAME, revision, "Healthy"))

@@ -82,6 +82,22 @@ def test_each_overlay_is_a_valid_cluster_that_guards_its_hosts(run, overlay, hos
     assert removal_approval(cluster.spec) == "Large"
 
 
+def test_the_application_applies_the_overlays_that_the_check_has_built(run):
+    def objects(*folders):
+        found = (each for folder in folders for each in yaml.safe_load_all(run(f"kubectl kustomize {folder}").stdout))
+        return {(each["kind"], each["metadata"].get("namespace"), each["metadata"]["name"]): each for each in found}
+
+    applied = objects(document("argocd/clusters.yaml")["spec"]["source"]["path"])
+    assert applied == objects("clusters/staging", "clusters/prod")
+    assert {("Namespace", None, "staging"), ("Namespace", None, "prod")} < applied.keys()
+
+
+def test_the_check_fails_on_a_listed_overlay_that_does_not_exist(repository, run):
+    repository.commit("a mistake", edited("clusters/kustomization.yaml", "- prod", "- prod\n- missing"))
+    done = run(CHECK)
+    assert (done.returncode, "missing" in done.stderr) == (1, True), done.stderr
+
+
 def test_the_check_passes_on_a_label_for_one_host(repository, run):
     repository.commit("a label", edited(PROD, "203.0.113.11}", "203.0.113.11, labels: {example.com/rack: a}}"))
     done = run(CHECK)

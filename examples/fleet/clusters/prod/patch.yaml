@@ -3,6 +3,9 @@ kind: SealCluster
 metadata:
   name: prod
   labels: {env: prod}
+  annotations:
+    # Argo CD applies a commit here once the clusters of wave 0, the default, are Healthy with it.
+    argocd.argoproj.io/sync-wave: "1"
 spec:
   hosts:
   - {name: m1, address: 203.0.113.11}
@@ -11,5 +14,5 @@ spec:
   - {name: w1, address: 203.0.113.21}
   - {name: w2, address: 203.0.113.22}
   rollout:
-    # An upgrade in the base reaches staging at once, and this cluster after the action `approve`.
+    # An upgrade then also waits for the action `approve`. Remove this to let it follow staging by itself.
     approval: Manual
