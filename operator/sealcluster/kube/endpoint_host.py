@@ -2,6 +2,7 @@
 
 import logging
 import ssl
+from http import HTTPStatus
 
 import aiohttp
 
@@ -25,9 +26,11 @@ async def answer_at(host: str, port: int, tls: ssl.SSLContext, server_name: str,
     try:
         async with (
             aiohttp.ClientSession(connector=connector, timeout=aiohttp.ClientTimeout(total=ANSWER_SECONDS)) as session,
-            session.head(f"https://{host}:{port}/readyz", server_hostname=server_name, allow_redirects=False),
+            session.head(f"https://{host}:{port}/readyz", server_hostname=server_name, allow_redirects=False) as response,
         ):
-            return HostAnswer.OURS
+            # A tenant can add another cluster's CA to the records, but cannot make that cluster accept our login. A wrong clock has
+            # the same symptom, so this withdraws no name.
+            return HostAnswer.SILENT if response.status == HTTPStatus.UNAUTHORIZED else HostAnswer.OURS
     except (aiohttp.ClientError, OSError, UnicodeError) as error:  # the last is for a name with a label that is too long
         log.debug("connecting to %s:%s: %r", host, port, error)
         return _meaning(error)

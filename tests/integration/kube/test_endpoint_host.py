@@ -42,7 +42,7 @@ def dns(monkeypatch):
 
 
 @asynccontextmanager
-async def serving(leaf, folder):
+async def serving(leaf, folder, status=b"302 Found"):
     """Yields the port of a server with this certificate."""
     (folder / "server.pem").write_text(leaf.certificate + leaf.key.decode())
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -51,7 +51,7 @@ async def serving(leaf, folder):
     async def answer(reader, writer):
         with closing(writer):
             await reader.readuntil(b"\r\n\r\n")
-            writer.write(b"HTTP/1.1 302 Found\r\nLocation: https://elsewhere.example/\r\nContent-Length: 0\r\n\r\n")
+            writer.write(b"HTTP/1.1 %s\r\nLocation: https://elsewhere.example/\r\nContent-Length: 0\r\n\r\n" % status)
 
     async with await asyncio.start_server(answer, "127.0.0.1", 0, ssl=context) as server:
         yield server.sockets[0].getsockname()[1]
@@ -82,6 +82,11 @@ async def ask(host, port, **settings):
 async def test_only_a_certificate_that_clients_would_accept_counts(tmp_path, host, leaf, expected):
     async with serving(certificate(**leaf), tmp_path) as port:
         assert await ask(host, port, trusted=True) is expected
+
+
+async def test_a_server_that_refuses_our_login_is_not_ours_although_the_records_name_its_ca(tmp_path):
+    async with serving(certificate(), tmp_path, b"401 Unauthorized") as port:
+        assert await ask(NAME, port, trusted=True) is HostAnswer.SILENT
 
 
 @pytest.mark.parametrize("listens", [False, True], ids=["refuses", "hangs"])
