@@ -22,6 +22,7 @@ FROM_SECRET = {"hostScripts": [{"name": "tune", "scriptFrom": {"secretKeyRef": {
 HOLD = {"rollout": {"hold": {"stage": "later"}}}
 IMAGE = "only the image tells whether the hosts' files change"
 FIRST_HOST = "only the cluster knows which host ran kubeadm init"
+BALANCER = "may restart the load balancer on w1, w2: only the hosts tell which load balancer they run now"
 WAITING = "may start disruptive work: only the cluster knows what waits for this"
 
 
@@ -39,6 +40,7 @@ def kubeadm(**documents):
 
 ADOPTED = {"adopt": True, "images": [], "network": {"podSubnet": "10.244.0.0/16", "serviceSubnet": "10.96.0.0/16"}}
 LATER = w2(labels={"stage": "later"})
+NO_EXECUTE = w2(taints=[{"key": "a", "effect": "NoExecute"}])
 CASES = {
     "a script": ({}, SCRIPT, [f"spec.hostScripts[tune]: drains {ALL}"]),
     "a removed script": (SCRIPT, {}, ["spec.hostScripts[tune]: applies at once"]),
@@ -83,6 +85,25 @@ CASES = {
         kubeadm(init={"nodeRegistration": {"kubeletExtraArgs": {"v": "2"}}}),
         [f"spec.kubeadm.init: may restart the kubelet on m1, m2, m3: {FIRST_HOST}"],
     ),
+    "patches": (
+        {},
+        kubeadm(init={"patches": {"directory": "/etc/patches"}}),
+        [
+            "spec.kubeadm.init: may drain m1, m2, m3: only the hosts tell how much room their kubelets leave for pods now",
+            f"spec.kubeadm.init: may restart the kubelet on m1, m2, m3: {FIRST_HOST}",
+            f"spec.kubeadm.init: may restart etcd, {CONTROL_PLANE}: only the hosts have the patches",
+        ],
+    ),
+    "a taint that evicts": (
+        MANUAL,
+        MANUAL | NO_EXECUTE,
+        ["spec.hosts[].taints: may evict the pods of w2 without a drain: only the cluster knows which pods tolerate the taint"],
+    ),
+    "that taint stays": (NO_EXECUTE, NO_EXECUTE | {"installPackages": True}, ["spec.installPackages: applies at once"]),
+    "another taint": ({}, w2(taints=[{"key": "a", "effect": "NoSchedule"}]), ["spec.hosts[].taints: applies at once"]),
+    "another load balancer": ({}, {"endpoint": {"loadBalancer": "haproxy"}}, [f"spec.endpoint.loadBalancer: {BALANCER}"]),
+    "its image": ({}, {"endpoint": {"loadBalancerImage": "registry.example/x:1"}}, [f"spec.endpoint.loadBalancerImage: {BALANCER}"]),
+    "a name for the API": (MANUAL, MANUAL | {"endpoint": {"host": "api.example"}}, ["spec.endpoint.host: applies at once"]),
     "a flag of the API server": (
         {},
         kubeadm(cluster={"apiServer": {"extraArgs": {"event-ttl": "2h"}}}),

@@ -10,6 +10,7 @@ from sealcluster.rules.versions.effects import Awaited, Effect, Kind
 _VERBS = {
     Kind.RESET: ("resets", "reset", "{hosts}"),
     Kind.DRAIN: ("drains", "drain", "{hosts}"),
+    Kind.EVICT: ("evicts", "evict", "the pods of {hosts} without a drain"),
     Kind.UPDATE_IN_PLACE: ("updates", "update", "{hosts} without a drain"),
     Kind.RESTART: ("restarts", "restart", "{subject}"),
     Kind.UNINSTALL: ("uninstalls", "uninstall", "{subject}"),
@@ -24,6 +25,7 @@ _PARTS = {
     effects.API_SERVER: "the API server",
     effects.CONTROLLER_MANAGER: "the controller manager",
     effects.SCHEDULER: "the scheduler",
+    effects.LOAD_BALANCER: "the load balancer",
     effects.POD_NETWORK: "the pod network",
     effects.HOST_NETWORK: "the pods in the host's network",
 }

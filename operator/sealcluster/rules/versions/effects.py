@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 
 from sealcluster.api import ApplicationMode, Approval, RemovalApproval, SealClusterSpec
 from sealcluster.api.cluster import GROUP, SNAPSHOT_ANNOTATION
+from sealcluster.api.hosts import TaintEffect
 from sealcluster.api.removals import departures, is_large_removal, removal_approval, strictest
 from sealcluster.core.cluster_facts import ClusterFacts
 from sealcluster.core.host_view import HostView
@@ -23,6 +24,7 @@ from sealcluster.rules.hosts.operating_system import reason_for_os_work
 from sealcluster.rules.kubeadm.kubeadm_inputs import cluster_inputs, has_addon
 from sealcluster.rules.kubeadm.kubelet_flags import is_about_capacity
 from sealcluster.rules.kubeadm.kubelet_settings import wanted_capacity
+from sealcluster.rules.network.load_balancer import EXTERNAL, balancer
 from sealcluster.rules.removal.local_volumes import keeps_its_pods
 from sealcluster.rules.rollout.approval import missing_approval
 from sealcluster.rules.rollout.kube_proxy import KUBE_PROXY_SETTINGS
@@ -38,6 +40,7 @@ class Kind(StrEnum):
 
     RESET = "Reset"
     DRAIN = "Drain"
+    EVICT = "Evict"
     UPDATE_IN_PLACE = "UpdateInPlace"
     RESTART = "Restart"
     UNINSTALL = "Uninstall"
@@ -75,6 +78,7 @@ class Effect(NamedTuple):
 
 KUBELET, API_SERVER, ETCD, KUBE_PROXY = "kubelet", "kube-apiserver", "etcd", "kube-proxy"
 CONTROLLER_MANAGER, SCHEDULER, POD_NETWORK, HOST_NETWORK = "kube-controller-manager", "kube-scheduler", "pod-network", "host-network"
+LOAD_BALANCER = "load-balancer"
 _WITH_API_SERVER = (API_SERVER, CONTROLLER_MANAGER, SCHEDULER)
 _WITH_ETCD = (ETCD, *_WITH_API_SERVER)
 _SECTIONS = {"etcd": _WITH_ETCD, "controllerManager": (CONTROLLER_MANAGER,), "scheduler": (SCHEDULER,), "dns": (), "proxy": ()}
@@ -90,6 +94,9 @@ _NETWORK = "only the cluster knows which image and variables the pod network use
 _OTHER_NODES = "it depends on whether another Node takes pods by then"
 _WAITING = "only the cluster knows what waits for this"
 _FIRST_HOST = "only the cluster knows which host ran kubeadm init"
+_TOLERATIONS = "only the cluster knows which pods tolerate the taint"
+_BALANCER = "only the hosts tell which load balancer they run now"
+_PATCHES = "only the hosts have the patches"
 _UNSEEN = "only the cluster knows its present settings"
 
 
@@ -224,6 +231,8 @@ def _events(cluster: AssumedCluster, nodes: ClusterFacts, before: Manifest, afte
         parts = [*([KUBELET] if needs_settings(new, host) else []), *(restarted if host.is_control_plane else [])]
         doubt = _FIRST_HOST if host.is_control_plane and old.updates.registrations != new.updates.registrations else _UNSEEN
         yield from ((_Event(Kind.RESTART, host.name, part), _Terms(waits, doubt)) for part in parts)
+    if is_worst:
+        yield from _possible_stops(old, new, waits)
     if _restarts_kube_proxy(old, new):
         yield _Event(Kind.RESTART, subject=KUBE_PROXY), _Terms(waits)
     yield from _applications(old, new, waits, is_worst=is_worst)
@@ -257,6 +266,24 @@ def _move(former: HostView, host: HostView, *, is_worst: bool) -> Iterator[tuple
     if any(new and new != old and (old or is_worst) for old, new in addresses):
         parts = (KUBELET, *(_WITH_ETCD if host.is_control_plane else ()), HOST_NETWORK)
         yield from ((_Event(Kind.RESTART, host.name, part), _Terms(doubt=_ADDRESS)) for part in parts)
+
+
+def _possible_stops(old: ClusterView, new: ClusterView, waits: tuple[Awaited, ...]) -> Iterator[tuple[_Event, _Terms]]:
+    """Yield what a new taint, another load balancer and other patches may stop. Only the patches wait for the rollout."""
+    balancers = {(view.spec.endpoint.load_balancer, view.spec.endpoint.load_balancer_image) for view in (old, new)}
+    patches = {tuple(each.patches for each in view.updates.registrations.values()) for view in (old, new)}
+    for host in new.desired_hosts:
+        if _evicting_taints(host) - _evicting_taints(old.hosts[host.name]):
+            yield _Event(Kind.EVICT, host.name), _Terms(doubt=_TOLERATIONS)
+        if len(balancers) > 1 and not host.is_control_plane and balancer(new, host) != EXTERNAL:
+            yield _Event(Kind.RESTART, host.name, LOAD_BALANCER), _Terms(doubt=_BALANCER)
+        if len(patches) > 1 and host.is_control_plane:
+            yield from ((_Event(Kind.RESTART, host.name, part), _Terms(waits, _PATCHES)) for part in _WITH_ETCD)
+
+
+def _evicting_taints(host: HostView) -> set[tuple[str, str]]:
+    assert host.spec is not None
+    return {(taint.key, taint.value) for taint in host.spec.taints or () if taint.effect is TaintEffect.NO_EXECUTE}
 
 
 def _static_pods(old: ClusterView, new: ClusterView) -> list[str]:
