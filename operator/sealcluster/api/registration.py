@@ -43,7 +43,7 @@ class Registration(NamedTuple):
     @classmethod
     def of(cls, document: object) -> Registration:
         """Return that of an InitConfiguration or a JoinConfiguration."""
-        flags = (f"--{name}={_escaped(value)}" for name, value in _flags(document) if name not in JOIN_ONLY_FLAGS)
+        flags = (f"--{name}={_escaped(value)}" for name, value in _flags(document) if flag_name(name) not in JOIN_ONLY_FLAGS)
         return cls(tuple(flags), str(_section(document, "patches").get("directory") or ""))
 
     @classmethod
@@ -79,8 +79,8 @@ def join_only_settings(kubeadm: Mapping[str, Any]) -> Iterator[JoinOnly]:
     for key in DOCUMENTS:
         where, registration = f"spec.kubeadm.{key}.nodeRegistration", _section(kubeadm.get(key), "nodeRegistration")
         for name, value in _flags(kubeadm.get(key)):
-            if name in JOIN_ONLY_FLAGS:
-                yield JoinOnly(f"{where}.kubeletExtraArgs.{name}", value, JOIN_ONLY_FLAGS[name])
+            if why := JOIN_ONLY_FLAGS.get(flag_name(name)):
+                yield JoinOnly(f"{where}.kubeletExtraArgs.{name}", value, why)
         for name, why in (("name", _NAME), ("criSocket", _RUNTIME)):
             if registration.get(name):
                 yield JoinOnly(f"{where}.{name}", str(registration[name]), why)
@@ -90,8 +90,8 @@ def join_only_settings(kubeadm: Mapping[str, Any]) -> Iterator[JoinOnly]:
 
 
 def flag_name(flag: str) -> str:
-    """Return the name in ``--name=value`` or ``--name value``."""
-    return flag.lstrip("-").partition("=")[0].partition(" ")[0]
+    """Return the name in ``--name=value`` or ``--name value``. The kubelet reads its underscores as dashes."""
+    return flag.lstrip("-").partition("=")[0].partition(" ")[0].replace("_", "-")
 
 
 def flag_names(flags: Iterable[str]) -> list[str]:

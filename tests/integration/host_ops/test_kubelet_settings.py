@@ -190,10 +190,12 @@ def with_flags(*flags, without=()):
 
 
 async def test_only_the_named_flags_are_replaced_and_the_host_notes_those_of_the_spec(host):
-    host.file(FLAGS).write_text('KUBELET_KUBEADM_ARGS="--node-ip=10.0.0.1 --v 4 --vmodule=a=1 --old=\\"a b\\" --v=5 --own=\\"c\\""\nA=b\n')
+    host.file(FLAGS).write_text(
+        'KUBELET_KUBEADM_ARGS="--node-ip=10.0.0.1 --v 4 --vmodule=a=1 --old_one=\\"a b\\" --v=5 --own=\\"c\\""\nA=b\n'
+    )
     host.file(FLAGS).chmod(0o640)
     assert (await facts(host)).registration is None
-    await done(host, with_flags("--new=a&b\\\\1/$c", "--v=2", without=("old",)))
+    await done(host, with_flags("--new=a&b\\\\1/$c", "--v=2", without=("old-one",)))
     flags = '--node-ip=10.0.0.1 --vmodule=a=1 --own=\\"c\\" --new=a&b\\\\1/$c --v=2'
     assert (host.file(FLAGS).read_text(), host.file(FLAGS).stat().st_mode & 0o777) == (f'KUBELET_KUBEADM_ARGS="{flags}"\nA=b\n', 0o640)
     observed = await facts(host)
@@ -207,6 +209,20 @@ async def test_a_refused_flag_is_taken_back_with_the_note_of_it(host):
     host.file(FLAGS).write_text(FORMER_FLAGS)
     assert (await do(host, with_flags("--refused=1", without=("v",)))).rc == KUBELET_REFUSED
     assert (host.file(FLAGS).read_text(), (await facts(host)).registration) == (FORMER_FLAGS, None)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [with_flags("--resolv-conf=/etc/pods.conf"), KubeadmConfigure(ROOT, "w1", kubelet=KubeletPatches(own="resolvConf: /etc/pods.conf"))],
+    ids=["flag", "field"],
+)
+async def test_a_missing_file_of_name_servers_is_refused_although_the_kubelet_would_start(host, change):
+    host.file(FLAGS).write_text(FORMER_FLAGS)
+    result = await do(host, change)
+    assert (result.rc, "/etc/pods.conf is missing" in result.log) == (KUBELET_REFUSED, True)
+    assert (host.file(FLAGS).read_text(), host.file(CONFIG).read_text()) == (FORMER_FLAGS, FORMER)
+    host.file("/etc/pods.conf").touch()
+    await done(host, change)
 
 
 async def test_flags_that_an_interrupted_job_has_left_do_not_count_and_are_undone(host):

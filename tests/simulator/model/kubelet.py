@@ -62,7 +62,7 @@ def change_flags(machine: Machine, change: KubeletFlags) -> None:
     """Replace the flags that the change names, and keep the former ones."""
     machine.files.write(_FORMER_REGISTRATION, machine.files.text(REGISTRATION).encode())
     machine.files.write(_FORMER_FLAGS, machine.kubelet_flags.encode())
-    kept = (word for word in machine.kubelet_flags.split() if word[2:].partition("=")[0] not in change.names)
+    kept = (word for word in machine.kubelet_flags.split() if word[2:].partition("=")[0].replace("_", "-") not in change.names)
     machine.kubelet_flags = " ".join((*kept, *change.added))
     machine.files.write(REGISTRATION, change.registration.encode())
 

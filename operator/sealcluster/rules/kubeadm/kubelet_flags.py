@@ -27,7 +27,7 @@ _CAPACITY_FLAGS = {
     **dict.fromkeys(("cpu-manager-policy", "cpu-manager-policy-options", "reserved-cpus", "kube-reserved", "system-reserved"), CPU_STATE),
     **dict.fromkeys(("memory-manager-policy", "reserved-memory"), MEMORY_STATE),
     **dict.fromkeys(("topology-manager-policy", "topology-manager-policy-options", "topology-manager-scope"), ""),
-    **dict.fromkeys(("max-pods", "pods-per-core", "eviction-hard"), ""),
+    **dict.fromkeys(("max-pods", "pods-per-core", "eviction-hard", "config-dir"), ""),
 }
 """The flags for the fields of `kubelet_capacity`, each with the file of a manager that may not fit another value."""
 

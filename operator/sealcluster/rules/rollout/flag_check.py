@@ -10,7 +10,7 @@ from typing import Any
 
 from sealcluster.api.conditions import Reason
 from sealcluster.api.kubeadm import ETCD_TUNING
-from sealcluster.api.registration import JOIN_ONLY_FLAGS
+from sealcluster.api.registration import JOIN_ONLY_FLAGS, flag_name
 from sealcluster.core.digest import digest
 from sealcluster.core.host_view import HostView
 from sealcluster.core.images.resolved import version_numbers
@@ -195,7 +195,7 @@ def _remedy(view: ClusterView, setting: Setting, *, is_in_use: bool) -> str:
 
 def _is_only_for_joins(setting: Setting) -> bool:
     """Return True for a flag of the kubelet that no edit of the spec takes from a joined host."""
-    return setting.path.endswith((_INIT_FLAGS, _JOIN_FLAGS)) and setting.name in JOIN_ONLY_FLAGS
+    return setting.path.endswith((_INIT_FLAGS, _JOIN_FLAGS)) and flag_name(setting.name) in JOIN_ONLY_FLAGS
 
 
 def upgrade_is_ahead(view: ClusterView) -> bool:

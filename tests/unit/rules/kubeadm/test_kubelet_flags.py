@@ -31,6 +31,10 @@ def flags(document="join", **values):
     return {document: {"nodeRegistration": {"kubeletExtraArgs": {name.replace("_", "-"): value for name, value in values.items()}}}}
 
 
+def spelled(name):
+    return {"join": {"nodeRegistration": {"kubeletExtraArgs": {name: "9"}}}}
+
+
 def wanted(kubeadm):
     return {"spec": {"kubeadm": kubeadm}}
 
@@ -114,6 +118,8 @@ def test_what_a_job_does_to_the_flags(situation, names, added):
     {
         "a harmless flag": ([wanted(flags(v=3)), has()], ["--v"], False, ()),
         "the number of pods": ([wanted(flags(max_pods=9)), has()], ["--max-pods"], True, ()),
+        "the kubelet reads underscores as dashes": ([wanted(spelled("max_pods")), has()], ["--max-pods"], True, ()),
+        "a directory of settings may do anything": ([wanted(flags(config_dir="/etc/k")), has()], ["--config-dir"], True, ()),
         "that flag stays": ([wanted(flags(max_pods=9, v=3)), has("--max-pods=9")], ["--v"], False, ()),
         "a reservation goes": ([has("--kube-reserved=cpu=1")], ["--kube-reserved"], True, ("cpu_manager_state",)),
         "patches may do anything": ([wanted(PATCHES), has()], ["patches.directory"], True, ()),
@@ -160,6 +166,7 @@ ADOPTED = {"spec": {"adopt": True}, "images": ()}
     {
         "an ordinary flag": ([wanted(flags(v=2))], ""),
         "another directory for pods": ([wanted(flags("init", root_dir="/data"))], "init.nodeRegistration.kubeletExtraArgs.root-dir"),
+        "that with an underscore": ([wanted(spelled("root_dir"))], "kubeletExtraArgs.root_dir"),
         "other labels": ([wanted(flags(node_labels="a=c")), accepted(flags(node_labels="a=b"))], "kubeletExtraArgs.node-labels"),
         "the same labels": ([unchanged(flags(node_labels="a=b"))], ""),
         "they are removed": ([accepted(flags(node_labels="a=b"))], ""),

@@ -112,6 +112,12 @@ start_kubelet_fully() {
 	return 1
 }
 
+# A kubelet starts without its file of name servers, but then starts no pod. Prints that and fails. Its flag wins over its field.
+has_resolver() {
+	resolver=$({ sed -n 's/^resolvConf: //p' "$kubelet_config"; sed -n 's/.*--resolv[-_]conf=\([^ "]*\).*/\1/p' "$kubelet_flags"; } 2>/dev/null | tail -n 1)
+	case $resolver in /*) [ -r "$R$resolver" ] || { printf '%s is missing, which it needs for the name servers of pods\n' "$resolver" && return 1; } ;; esac
+}
+
 # Starts the kubelet with the settings that kubeadm has written. If it refuses them and runs with the former ones, ends the job with 78.
 end_kubelet_change() {
 	if [ ! -d "$former_kubelet" ]; then
@@ -119,7 +125,7 @@ end_kubelet_change() {
 		return
 	fi
 	delete_manager_states
-	if refusal=$(start_kubelet_fully); then
+	if refusal=$(has_resolver && start_kubelet_fully); then
 		sync "$kubelet_config" && forget_former_kubelet_settings
 		return
 	fi

@@ -54,7 +54,7 @@ with_new_flags() {
 			kept = ""
 			is_named = 0
 			for (i = 1; i <= NF; i++) {
-				if ($i ~ /^--/) { name = $i; sub(/=.*/, "", name); is_named = name in named }
+				if ($i ~ /^--/) { name = $i; sub(/=.*/, "", name); gsub(/_/, "-", name); is_named = name in named }
 				if (!is_named) kept = kept " " $i
 			}
 		}
