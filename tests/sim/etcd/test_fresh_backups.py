@@ -34,13 +34,13 @@ def most_lost(model):
     return model.now() - min(max([*backups, *(other.snapshots[0].time for other in members if other is not lost)]) for lost in members)
 
 
-async def watch(model, days):
-    """Let the days pass, and judge every few minutes of the last one."""
+async def watch(model, days, spared=0):
+    """Let the days pass, and judge every few minutes of the last one. The backup that a rebuild has used is `spared` beside the others."""
     await asyncio.sleep((days - 1) * DAY)
     for _ in range(400):
         await asyncio.sleep(DAY / 400)
         assert most_lost(model) <= INTERVAL + ON_ITS_WAY
-    assert max(len(machine.backups) for machine in model.machines.values()) in range(min(days, DAYS), DAYS + 2)
+    assert max(len(machine.backups) for machine in model.machines.values()) - spared in range(min(days, DAYS), DAYS + 2)
 
 
 def timers_steps(model):
@@ -78,7 +78,7 @@ def test_the_command_line_runs_once(tmp_path, monkeypatch, control_plane):
             value, taken = confirmation(" ".join(cli("status").out.split()))
             assert lost - taken <= INTERVAL + ON_ITS_WAY
             assert cli("retry", "--acknowledge-lost", value).code == 0
-            cli.environment.run(watch(model, 2))
+            cli.environment.run(watch(model, 2, spared=1))
     finally:
         cli.environment.end()
 
