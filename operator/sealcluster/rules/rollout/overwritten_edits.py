@@ -87,10 +87,12 @@ def overwrite_warnings(view: ClusterView) -> Iterator[str]:
     """Yield a warning for each of the two objects whose edits the waiting update overwrites."""
     edits = view.cluster.hand_edits
     if edits.dns and has_addon(view, "coredns") and kubeadm_is_ahead(view):
-        way = "put that into the kubeadm patch corednsdeployment.yaml, in patches.directory of spec.kubeadm.init and join"
+        way = ": put that into the kubeadm patch corednsdeployment.yaml, in patches.directory of spec.kubeadm.init and join"
+        if any(each.patches for each in view.updates.registrations.values()):  # only the hosts have their content
+            way = ", unless the kubeadm patch corednsdeployment.yaml has it, in patches.directory of spec.kubeadm.init and join"
         if version_numbers(view.version) < (1, PATCHED_SINCE):
-            way = f"edit it again afterwards, because kubeadm takes a patch for it only from v1.{PATCHED_SINCE} on"
-        yield f"the update overwrites what was edited in the Deployment kube-system/coredns ({short_list(edits.dns, 4)}): {way}"
+            way = f": edit it again afterwards, because kubeadm takes a patch for it only from v1.{PATCHED_SINCE} on"
+        yield f"the update overwrites what was edited in the Deployment kube-system/coredns ({short_list(edits.dns, 4)}){way}"
     if edits.proxy and has_addon(view, "kube-proxy") and _settings_are_ahead(view):
         fields = "spec.kubeadm.kubeProxy, and the mode in spec.network.proxyMode" if "mode" in edits.proxy else "spec.kubeadm.kubeProxy"
         what = f"the ConfigMap kube-system/kube-proxy ({short_list(edits.proxy, 4)})"

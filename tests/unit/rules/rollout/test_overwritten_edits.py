@@ -62,6 +62,10 @@ PATCH, FIELD = "the kubeadm patch corednsdeployment.yaml", "set it in spec.kubea
     {
         "other settings": ({"m1": UNCONFIGURED}, [PATCH, FIELD]),
         "an upgrade keeps the ConfigMap": ({"m1": OUTDATED | at("v1.34.3")}, [PATCH]),
+        "a patch may keep it": (
+            {"m1": UNCONFIGURED, "spec": {"kubeadm": {"join": {"patches": {"directory": "/etc/patches"}}}}},
+            ["(tolerations), unless the kubeadm patch", FIELD],
+        ),
         "only a worker changes": ({"w1": UNCONFIGURED}, []),
         "kubeadm takes no patch yet": ({"m1": UNCONFIGURED, "images": (kubernetes("v1.30.9"),)}, ["edit it again afterwards", FIELD]),
         "the spec skips both": ({"m1": UNCONFIGURED, "spec": {"kubeadm": {"init": {"skipPhases": ["addon"]}}}}, []),
