@@ -20,14 +20,16 @@ from sealcluster.core.ops import KubeletFlags
 from sealcluster.core.safety.activities import has_existed
 from sealcluster.core.state import StateRecord
 from sealcluster.core.view import ClusterView
+from sealcluster.render.kubeadm.inputs import Document
 from sealcluster.rules.kubeadm.kubeadm_inputs import image_documents
-from sealcluster.rules.kubeadm.kubelet_capacity import CPU_STATE, MEMORY_STATE
+from sealcluster.rules.kubeadm.kubelet_capacity import CPU_STATE, MEMORY_STATE, narrowing_fields
 
+_LIMIT_FLAGS = {"max-pods": "maxPods", "pods-per-core": "podsPerCore"}
 _CAPACITY_FLAGS = {
     **dict.fromkeys(("cpu-manager-policy", "cpu-manager-policy-options", "reserved-cpus", "kube-reserved", "system-reserved"), CPU_STATE),
     **dict.fromkeys(("memory-manager-policy", "reserved-memory"), MEMORY_STATE),
     **dict.fromkeys(("topology-manager-policy", "topology-manager-policy-options", "topology-manager-scope"), ""),
-    **dict.fromkeys(("max-pods", "pods-per-core", "eviction-hard", "config-dir"), ""),
+    **dict.fromkeys((*_LIMIT_FLAGS, "eviction-hard", "config-dir"), ""),
 }
 """The flags for the fields of `kubelet_capacity`, each with the file of a manager that may not fit another value."""
 
@@ -44,8 +46,11 @@ def flag_change(view: ClusterView, host: HostView) -> KubeletFlags:
 def _changed_flags(view: ClusterView, host: HostView) -> list[str]:
     """Return the names of the flags that this job really changes."""
     change = flag_change(view, host)
-    present = re.split(r" +(?=--)", host.facts.kubelet_flags.strip()) if host.facts is not None else []
-    return [name for name in change.names if _named(name, present) != _named(name, change.added)]
+    return [name for name in change.names if _named(name, _present_flags(host)) != _named(name, change.added)]
+
+
+def _present_flags(host: HostView) -> list[str]:
+    return re.split(r" +(?=--)", host.facts.kubelet_flags.strip()) if host.facts is not None else []
 
 
 def _named(name: str, flags: Sequence[str]) -> list[str]:
@@ -58,9 +63,27 @@ def changed_options(view: ClusterView, host: HostView) -> list[str]:
     return [*(f"--{printable(name)}" for name in _changed_flags(view, host)), *(["patches.directory"] if has_other_patches else [])]
 
 
-def options_that_need_a_drain(view: ClusterView, host: HostView) -> list[str]:
-    """Return those of `changed_options` that may leave less room for pods. What a patch contains is unknown."""
-    return [option for option in changed_options(view, host) if not option.startswith("--") or is_about_capacity(option)]
+def options_that_need_a_drain(view: ClusterView, host: HostView, present: Document, wanted: Document) -> list[str]:
+    """Return those of `changed_options` that may leave less room for pods. What a patch contains is unknown.
+
+    `present` and `wanted` are the fields of the kubelet's configuration, which count where it has no flag.
+    """
+    harmless = set()
+    for name in _LIMIT_FLAGS:
+        before, after = _limit(name, _present_flags(host), present), _limit(name, flag_change(view, host).added, wanted)
+        if before is not None and after is not None and not narrowing_fields(before, after):
+            harmless.add(f"--{name}")
+    options = (option for option in changed_options(view, host) if option not in harmless)
+    return [option for option in options if not option.startswith("--") or is_about_capacity(option)]
+
+
+def _limit(name: str, flags: Sequence[str], fields: Document) -> Document | None:
+    """Return a configuration with only this limit of pods. None if its flag is no positive number."""
+    field, named = _LIMIT_FLAGS[name], _named(name, flags)
+    if not named:
+        return {field: fields.get(field)}
+    number = re.fullmatch(r"\S+=([1-9][0-9]{0,8})", named[-1])
+    return {field: int(number[1])} if number else None
 
 
 def is_about_capacity(flag: str) -> bool:

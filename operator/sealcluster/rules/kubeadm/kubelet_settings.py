@@ -89,8 +89,9 @@ def fields_that_need_a_drain(view: ClusterView, host: HostView) -> list[str]:
     known = view.updates.narrowing_settings
     if host.name not in known:
         present = _present(host)
-        fields = narrowing_fields(present, wanted_capacity(view, host)) if present else []
-        known[host.name] = fields + options_that_need_a_drain(view, host)
+        wanted = wanted_capacity(view, host) if present else {}
+        fields = narrowing_fields(present, wanted) if present else []
+        known[host.name] = fields + options_that_need_a_drain(view, host, present, wanted)
     return known[host.name]
 
 

@@ -7,6 +7,7 @@ from sealcluster.api.api_server import ADMISSION
 from sealcluster.core.host_view import HostView
 from sealcluster.core.objects import field_at
 from sealcluster.core.view import ClusterView
+from sealcluster.rules.kubeadm.kubelet_flags import changed_options
 from sealcluster.rules.rollout.applications import has_former_update
 from sealcluster.rules.rollout.progress import is_held_back, needs_settings, spec_changed
 
@@ -30,6 +31,8 @@ def _changes_admission(view: ClusterView, host: HostView) -> bool:
     """Return True if the host's new settings may be those of admission or of the control plane's components."""
     if not needs_settings(view, host):
         return False
+    if view.cluster.stale_leases and changed_options(view, host):  # a kubelet's flag or a patch may be what has stopped a component
+        return True
     running = view.state.ran.spec
     has_other_flags = bool(running) and field_at(running, "kubeadm", "cluster") != field_at(view.state.accepted, "kubeadm", "cluster")
     return has_other_flags or ADMISSION in view.spec.api_server_places()

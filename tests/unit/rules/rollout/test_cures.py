@@ -1,5 +1,6 @@
 """The rows follow "When a drain does not begin" in docs/design/drains.md."""
 
+from sealcluster.api.registration import Registration
 from sealcluster.core.add_ons.add_on import AddOnFacts
 from sealcluster.core.disruption.drains import AWAIT_ADMISSION
 from sealcluster.core.state.add_ons import GuestRecord
@@ -27,6 +28,8 @@ from unit.core.situations import (
 PENDING = outdated(ALL_HOSTS)
 CORRECTED = state(moved=MovedRecord(1.0, "former", {"w1": "former"}))
 ADMISSION_FILE = spec(apiServer={"admissionFrom": {"configMapKeyRef": {"name": "api", "key": "admission"}}})
+NO_CONTROLLERS = api(stale_leases={"kube-controller-manager": ""})
+FLAG_LEAVES = facts(ALL_HOSTS, registration=Registration(("--kube-reserved=cpu=2",)), kubelet_flags="--kube-reserved=cpu=2")
 
 
 def edited(section):
@@ -49,6 +52,9 @@ def edited(section):
         "a host that has them already": ("m1", [PENDING, edited("cluster")], False),
         "a worker needs none of them": ("w1", [PENDING, unconfigured("w1"), edited("cluster")], False),
         "settings of the kubelet": ("m1", [PENDING, unconfigured("m1"), edited("kubelet")], False),
+        "a flag of a kubelet that may leave no room for the controllers": ("m1", [FLAG_LEAVES, NO_CONTROLLERS], True),
+        "the controllers work": ("m1", FLAG_LEAVES, False),
+        "no flag changes": ("m1", [PENDING, unconfigured("m1"), NO_CONTROLLERS], False),
         "the file for admission": ("m1", [ADMISSION_FILE, PENDING, facts("m1", kubelet_patch="former")], True),
     },
 )
