@@ -52,6 +52,11 @@ class RecordObserver:
         """End a routine load that is under way."""
         self._routine.cancel()
 
+    def _latest_clock(self) -> float:
+        """Return the latest time of our clock and the hosts', so that one clock that is behind makes no kubeconfig look premature."""
+        skews = (each.facts.skew for each in self._known.observations.values() if each.facts is not None)
+        return self._known.ports.clock.now() + max([0.0, *skews])
+
     async def _load(self) -> None:
         """Read everything. A terminal error is kept in `problems`. After a transient one, what was read last stays."""
         try:
@@ -62,8 +67,8 @@ class RecordObserver:
             await self._known.backup_store.observe_directory(self._known.ports.management.backup_folder)
             self._known.kubeconfig = await self._known.ports.management.load_kubeconfig()
             if self._known.pki and self._known.kubeconfig:
-                ports = self._known.ports
-                self._known.kubeconfig_renewal = ports.certs.kubeconfig_renewal(self._known.pki, self._known.kubeconfig, ports.clock.now())
+                certs, now = self._known.ports.certs, self._latest_clock()
+                self._known.kubeconfig_renewal = certs.kubeconfig_renewal(self._known.pki, self._known.kubeconfig, now)
             else:
                 self._known.kubeconfig_renewal = None
             await self._load_texts()
