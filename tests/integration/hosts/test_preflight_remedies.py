@@ -318,7 +318,7 @@ def test_the_leftovers_of_a_control_plane_go_in_one_round(host):
 
 def follow(host, check):
     """Run the command at the end of a remedy."""
-    host.run(part("as root: (.*)", check.remedy))
+    host.run(part("as root: (.*)", str(check.remedy)))
 
 
 def test_the_bridge_of_a_former_cluster_is_deleted_and_the_links_of_others_stay(host):

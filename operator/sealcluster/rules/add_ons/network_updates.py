@@ -8,6 +8,7 @@ from sealcluster.core.errors import TerminalError
 from sealcluster.core.images.resolved import ImageInfo
 from sealcluster.core.network.network_plugins import network_entries
 from sealcluster.core.observed_cluster import is_add_on
+from sealcluster.core.state.add_ons import STARTED
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.add_ons.commands import digests_of_all_architectures
 from sealcluster.rules.add_ons.configs import configs_digest
@@ -104,14 +105,15 @@ def is_out_of_order(view: ClusterView, image: ImageInfo) -> bool:
 def needs_repair(view: ClusterView, image: ImageInfo) -> bool:
     """Return True if this pod network's objects are gone, and a person has asked to retry since it was applied.
 
-    The objects of a pod network that is not built in are not known for sure, so the cluster must also be unhealthy.
+    The objects of a pod network that is not built in are not known for sure, so the cluster must also be unhealthy,
+    or an earlier repair must have failed. One that was interrupted goes on.
     """
     record = view.state.guests.get(image.name)
-    if view.retried_at is None or record is None or record.time >= view.retried_at:
+    if view.retried_at is None or record is None or (record.time >= view.retried_at and record.rc != STARTED):
         return False
     if not view.is_pod_network(image) or not view.network.lacks_objects:
         return False
-    return view.network.built_in or not view.healthy or bool(view.network.remark)
+    return view.network.built_in or record.rc != 0 or not view.healthy or bool(view.network.remark)
 
 
 def _without_files(inputs: Mapping[str, str]) -> dict[str, str]:

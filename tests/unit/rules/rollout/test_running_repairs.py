@@ -3,7 +3,7 @@
 from sealcluster.api.conditions import Reason
 from sealcluster.core.network.pod_network import NetworkVerdict
 from sealcluster.core.plan import Failure, Problem
-from sealcluster.core.state.add_ons import GuestRecord, NetworkRecord
+from sealcluster.core.state.add_ons import STARTED, GuestRecord, NetworkRecord
 from sealcluster.core.state.images import ImageRecord
 from sealcluster.core.state.rollout import RanRecord
 from sealcluster.rules.add_ons.network_updates import has_network_update
@@ -26,6 +26,11 @@ RETURNS = {"w1": {"node": None, "ran": {"undo-join": "d"}}}
 REBUILD = {"state": {"rebuild": "d"}}
 OTHER_NETWORK = {"images": (KUBERNETES, FLANNEL), "state": {"guests": {"flannel": GuestRecord("former", 0)}}}
 RETRIED = {"retried_at": NOW, "network": NetworkVerdict(built_in=True, lacks_objects=True)}
+NOT_APPLIED = {"network": NetworkVerdict(lacks_objects=True)}
+
+
+def last_run(exit_code, time):
+    return {"state": {"guests": {"flannel": GuestRecord("former", exit_code, time=time)}}}
 
 
 @table(
@@ -40,6 +45,10 @@ RETRIED = {"retried_at": NOW, "network": NetworkVerdict(built_in=True, lacks_obj
         "the running spec is in force": ([UPGRADE, RETURNS, ran(in_force=True)], False),
         "the cluster is being deleted": ([UPGRADE, RETURNS, {"deleting": True}], False),
         "the pod network is to be applied again": ([OTHER_NETWORK, RETRIED], True),
+        "that was interrupted": ([OTHER_NETWORK, RETRIED, NOT_APPLIED, last_run(STARTED, NOW + 1)], True),
+        "that has failed": ([OTHER_NETWORK, RETRIED, NOT_APPLIED, last_run(1, NOW + 1)], False),
+        "it had failed before the request": ([OTHER_NETWORK, RETRIED, NOT_APPLIED, last_run(1, NOW - 1)], True),
+        "an unknown network works without those objects": ([OTHER_NETWORK, RETRIED, NOT_APPLIED], False),
         "nobody has asked for that": ([OTHER_NETWORK], False),
         "its update can begin": ([OTHER_NETWORK, RETRIED, AUTOMATIC], False),
         "the control plane is rebuilt": ([REBUILD], True),
