@@ -123,6 +123,12 @@ def key_checking(file: Path, name: str, user: str, port: int) -> KeyChecking:
     return KeyChecking(address, files, first.get("hostkeyalias", "").lower(), is_strict, revoked)
 
 
+def restricts_host_keys(file: Path) -> bool:
+    """Returns True if the configuration may make `ssh` refuse a key that the default known_hosts files would allow."""
+    settings = ((keyword, words) for keyword, words in settings_in(file) if keyword in _OF_KEY_CHECKING - {"hostname"})
+    return any(keyword != "stricthostkeychecking" or {"true", "yes"} & set(map(str.lower, words)) for keyword, words in settings)
+
+
 def settings_in(file: Path, including: tuple[Path, ...] = ()) -> Iterator[tuple[str, list[str]]]:
     """Yields the keyword, in lower case, and the words of each line of a configuration and of the files that it includes.
 

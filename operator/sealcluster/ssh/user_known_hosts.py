@@ -20,7 +20,7 @@ from urllib.parse import urlsplit
 from sealcluster.core.errors import TerminalError
 from sealcluster.ssh import known_hosts
 from sealcluster.ssh.known_hosts import Keys, Listed
-from sealcluster.ssh.user_config import KeyChecking, host_config, key_checking, settings_in
+from sealcluster.ssh.user_config import KeyChecking, host_config, key_checking, restricts_host_keys, settings_in
 
 log = logging.getLogger(__name__)
 _HEADINGS = ("host", "match")
@@ -71,10 +71,15 @@ class UserKnownHosts:
 
 
 def look_up(config: Path, address: str, port: int, user: str, jump: str = "") -> UserKnownHosts:
-    """Returns what `ssh` knows of the host. `jump`: the address of the jump host next to it. Runs `ssh -G`, and reads files."""
+    """Returns what `ssh` knows of the host. `jump`: the address of the jump host next to it. Runs `ssh -G`, and reads files.
+
+    Raises TerminalError if a configuration that restricts host keys cannot be read.
+    """
     try:
         ways = {name: key_checking(config, name, user, port) for name in (*_leading_to(config, address, port, jump), address)}
     except TerminalError as error:
+        if restricts_host_keys(config):
+            raise
         log.warning("looking for %s in the default known_hosts files only: %s", address, error.message)
         ways = {address: KeyChecking.by_default(address)}
     parts = tuple(_read(name, way, port) for name, way in ways.items())

@@ -265,12 +265,19 @@ async def test_an_alias_is_found_through_its_pattern_and_a_certificate_names_its
     await desk.compare("trusted", "local")
 
 
-@pytest.mark.parametrize("has_ssh", [True, False])
-async def test_nothing_is_trusted_on_first_use_if_ssh_is_strict(desk, monkeypatch, has_ssh):
+async def test_nothing_is_trusted_on_first_use_if_a_strict_configuration_cannot_be_read(desk, monkeypatch):
+    await desk.serve()
+    desk.config.write_text("StrictHostKeyChecking yes\n")
+    monkeypatch.setenv("PATH", "")
+    pool = Pool(SshSettings(user_config=desk.config))
+    with pytest.raises(TerminalError, match="needs the command ssh"):
+        await pool.connection(HostTarget("h1", "localhost", desk.port, Credentials(private_key=PRIVATE), TOFU)).link.connected()
+    await pool.close()
+
+
+async def test_nothing_is_trusted_on_first_use_if_ssh_is_strict(desk):
     await desk.serve()
     desk.write("", CP1 + "  StrictHostKeyChecking yes\n  HostKeyAlias one")
-    if not has_ssh:
-        monkeypatch.setenv("PATH", "")
     assert "your ssh does not trust it either" in (await desk.refusal(TOFU)).remedy
     desk.known.write_text(desk.filled("one {ed}"))
     assert await desk.refusal(TOFU) is None
