@@ -58,7 +58,7 @@ SAFEGUARDS = {
     ),
     "actions wait for the activities that they do not allow": Safeguard(
         {"rules.safety.gate.Gate.conflicts": none_of_them},
-        "1+0 plain outside-operator 3 restore,setting",
+        "1+0 plain outside-operator 3 restore,proxy-setting",
         "a host is updated while etcd is being restored",
     ),
     "a host in maintenance is left alone": Safeguard(

@@ -21,7 +21,7 @@ def test_the_host_leaves_only_after_both_and_needs_no_approval(first):
         sim.submit(cluster(*HOSTS), written_by="Flux")
         sim.model.power_off(sim.machine("m3"))
         view = (await sim.until(lambda report: report.view.down(report.view.hosts["m3"]), 900)).view
-        (value,) = re.findall(rf"in Git .* {ACKNOWLEDGE_LOST_ANNOTATION}=(\S+)", down_host_remedy(view, view.hosts["m3"]))
+        (value,) = re.findall(rf"in Git .* {ACKNOWLEDGE_LOST_ANNOTATION}=(\S+)", str(down_host_remedy(view, view.hosts["m3"])))
         committed, annotations = cluster("m1", "m2", "w1"), {ACKNOWLEDGE_LOST_ANNOTATION: value}
 
         if first == "commit":
