@@ -14,6 +14,7 @@ from sealcluster.rules.names import READ_RECORD_STEP
 
 READS = frozenset(
     {
+        "answer_at",
         "api_versions",
         "daemon_pods_on",
         "dependents",
