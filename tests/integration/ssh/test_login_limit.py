@@ -59,7 +59,7 @@ def with_own_secret(number, gate):
     return HostTarget(f"w{number}", "127.0.0.1", gate.port, login, TOFU, Bastion("127.0.0.1", gate.own_port, login, TOFU))
 
 
-@pytest.mark.parametrize("target", [proxied, with_own_secret])
+@pytest.mark.parametrize("target", [pytest.param(proxied, marks=pytest.mark.sshd), with_own_secret])
 async def test_all_hosts_are_reached_below_the_limit_of_the_jump_host(gate, tmp_path, target):
     pool = Pool(SshSettings(user_config=tmp_path / "config" if target is proxied else None))
     logins = asyncio.gather(*(pool.connection(target(number, gate)).link.connected() for number in range(HOSTS)))
@@ -74,6 +74,7 @@ async def test_all_hosts_are_reached_below_the_limit_of_the_jump_host(gate, tmp_
     assert [isinstance(each, asyncssh.SSHClientConnection) for each in reached] == [True] * HOSTS
 
 
+@pytest.mark.sshd
 async def test_silent_hosts_behind_a_proxy_command_do_not_hold_up_the_others(gate, tmp_path):
     pool = Pool(SshSettings(user_config=tmp_path / "config", host_key_timeout=0.2))
     logins = asyncio.gather(*(pool.connection(proxied(number, gate)).link.connected() for number in range(AT_ONCE + 1)))
