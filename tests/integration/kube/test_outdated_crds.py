@@ -35,7 +35,7 @@ async def test_an_operator_waits_for_the_crd_of_its_release(module_plane, tmp_pa
     client = KubeClient(transport)
 
     async def printed_command():
-        return re.search(r"lacks .*status\.network.*: kubectl (.*)", caplog.text)
+        return re.search(r"lacks .*spec\.endpoint\.host.*: kubectl (.*)", caplog.text)
 
     try:
         made = await client.create(SEALCLUSTERS, {**manifest, "metadata": {"name": "demo"}}, "default")
