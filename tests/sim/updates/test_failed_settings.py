@@ -52,7 +52,7 @@ def test_what_a_stopped_job_wrote_is_no_edit_after_the_next_job_has_failed():
         await sim.settled()
         faults = [fail, stop]
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(kubeadm_settings, "_undo_interrupted_trial", lambda machine: faults.pop()(machine) if faults else None)
+            patch.setattr(kubeadm_settings, "_undo_interrupted_api_trial", lambda machine: faults.pop()(machine) if faults else None)
             sim.submit(verbose(3))
             await sim.until(lambda _: not faults, 600)
         await sim.apply(verbose(4), 900)
