@@ -110,6 +110,7 @@ def test_the_restored_spec_is_held_until_the_newest_one_is_applied(newest, resto
             plane.start()
         plane.submit(newest)
         await plane.until(plane.ready, 3600)
+        await asyncio.sleep(60)  # the timers are set after Ready
         state = plane.end_state()
 
         await restore(plane, snapshot)
@@ -119,6 +120,7 @@ def test_the_restored_spec_is_held_until_the_newest_one_is_applied(newest, resto
 
         plane.submit(newest)
         await plane.until(plane.ready, 600)
+        await asyncio.sleep(60)
         assert plane.end_state() == state
 
     simulate_operator(scenario, BEFORE, ready=True)
