@@ -13,6 +13,7 @@ import logging
 
 from sealcluster.api import DeletionPolicy
 from sealcluster.core.errors import SealError, TerminalError, TransientError
+from sealcluster.core.keys.renewal import clock_error
 from sealcluster.core.kubeadm.api_server_files import check_text, is_on_hosts
 from sealcluster.core.plan import Problem
 from sealcluster.engine.async_utils import SharedRead
@@ -53,9 +54,9 @@ class RecordObserver:
         self._routine.cancel()
 
     def _latest_clock(self) -> float:
-        """Return the latest time of our clock and the hosts', so that one clock that is behind makes no kubeconfig look premature."""
-        skews = (each.facts.skew for each in self._known.observations.values() if each.facts is not None)
-        return self._known.ports.clock.now() + max([0.0, *skews])
+        """Return the later of our clock and the control plane's, so that one clock that is behind makes no kubeconfig look premature."""
+        view = self._known.control_plane_view()
+        return view.now + max(0.0, clock_error(view))
 
     async def _load(self) -> None:
         """Read everything. A terminal error is kept in `problems`. After a transient one, what was read last stays."""
