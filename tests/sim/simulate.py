@@ -96,12 +96,10 @@ class CheckedSimulation(Simulation):
         """Steps started since the last call, by machine. The one that renews the timers follows every change, so it is only there on request."""
         found = defaultdict(list)
         for key, count in self.model.ledger.starts.items():
-            host, step = key[0].partition("/")[0], key[1]
-            is_hidden = step == SAFEGUARDS_JOB or (step == FENCE and FENCE in found.get(host, ()))
-            if count > self._seen.get(key, 0) and (safeguards or not is_hidden):
-                found[host].append(step)
+            if count > self._seen.get(key, 0) and (safeguards or key[1] != SAFEGUARDS_JOB):
+                found[key[0].partition("/")[0]].append(key[1])
         self._seen = dict(self.model.ledger.starts)
-        # A new operator shows a host its fencing number before that step, and once more for a step that begins beside it.
+        # A new operator shows a host its fencing number before that step.
         return {name: steps for name, steps in found.items() if safeguards or steps != [FENCE]}
 
     @property

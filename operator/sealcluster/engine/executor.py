@@ -94,6 +94,7 @@ class Executor:
         """The last attempt that we have started, by host and step. The facts may not show it yet."""
         self._pieces: dict[str, Pieces] = {}
         self._sending: WeakValueDictionary[tuple[str, str], asyncio.Lock] = WeakValueDictionary()
+        self._fencing: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         self._hashing = asyncio.Lock()
         self._confirm_spec = Coalesced(management.confirm_spec)
         self._confirm_holder = Coalesced(state_store.confirm_holder)
@@ -222,8 +223,7 @@ class Executor:
         if host in self._fenced_hosts:
             return
         state = self._state_store.state
-        current = self._observer.facts.get(host)
-        planned_on = current
+        planned_on = self._observer.facts.get(host)
         if self._plan is not None and host in self._plan.hosts:
             planned_on = self._plan.hosts[host].facts
         if planned_on is None or planned_on.owner is None:
@@ -231,8 +231,10 @@ class Executor:
         is_ours = planned_on.owner.cluster_id == state.cluster_id
         if not is_ours or planned_on.fence >= state.fence:
             return
-        if current is None or current.fence < state.fence:
-            current = await self.fence_and_observe(host)
+        async with self._fencing.setdefault(host, asyncio.Lock()):  # or an action would take the job of another for a stranger's
+            current = self._observer.facts.get(host)
+            if current is None or current.fence < state.fence:
+                current = await self.fence_and_observe(host)
         if current is None:
             text = f"observing {host} before the first change: it does not answer"
             raise TransientError(text, reason=Reason.HOST_UNREACHABLE, host=host)

@@ -93,6 +93,7 @@ def test_a_record_of_a_release_that_did_not_write_digests_down_takes_those_of_to
         sim.work()
         sim.start()
         await sim.settled()
+        await asyncio.sleep(60)  # the timers get the new records after Ready
         assert sim.management.history[-1].images == known
         push_again(sim.images)
         await restart(sim)
