@@ -15,6 +15,7 @@ _CERTIFICATES = (
     "`sealcluster status` shows when certificates expire, and `sealcluster retry` renews those that are due; "
     "for more names, add them to spec.certificates.extraSANs, then `sealcluster apply -f FILE`"
 )
+_NO_CONFIRMATION = "omit it: `run` needs no confirmation; to install missing packages without a question, pass --install-packages"
 _UNINSTALL = "to clean all hosts, run `sealcluster delete NAME --reset`; to uninstall an add-on, set `mode: Remove` in its entry"
 
 COMMANDS = {
@@ -75,7 +76,8 @@ _OPTIONS = {
     "delete --force": "pass --yes",
     "delete -f": "name the cluster, as in `sealcluster delete NAME`; to skip the question, pass --yes",
     "apply --force": "pass --yes",
-    **dict.fromkeys(("run --force", "run --yes", "run -y"), "omit it: `run` asks nothing, and repeats only what has changed"),
+    "run --force": "omit it: `run` needs no confirmation, and repeats only what has changed",
+    **dict.fromkeys(("run --yes", "run -y"), _NO_CONFIRMATION),
     "run -f": "to use a manifest, run `sealcluster apply -f FILE`; `run` needs no --force",
     "upgrade --dry-run": "pass --check",
     "retry --dry-run": "run `sealcluster plan`",

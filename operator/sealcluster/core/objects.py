@@ -16,6 +16,7 @@ WORKLOADS = frozenset({("apps", "Deployment"), ("apps", "DaemonSet"), ("apps", "
 """Group and kind of the objects that tell whether an application works."""
 MAX_TEXT = 300
 """Characters of a text from the cluster that may reach the status."""
+_MAX_WARNINGS = 20
 
 _TRACKING_MARKS = {
     "argocd.argoproj.io/tracking-id": "Argo CD",
@@ -103,6 +104,13 @@ def short_list(names: Sequence[str], most: int = 3) -> str:
     if len(names) > most:
         return f"{text} and {len(names) - most} more"
     return text
+
+
+def first_warnings(warnings: Iterable[str]) -> list[str]:
+    """Return the first warnings of one kind, and one that counts the others, so that they bury neither an error nor another warning."""
+    found = list(warnings)
+    hidden = len(found) - _MAX_WARNINGS
+    return [*found[:_MAX_WARNINGS], f"{hidden} more of this kind are not shown"] if hidden > 0 else found
 
 
 def printable(value: object, limit: int = MAX_TEXT) -> str:

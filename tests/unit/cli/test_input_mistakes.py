@@ -7,7 +7,7 @@ import pytest
 
 from labkit.manifests import ROOT
 from sealcluster.cli.input.manifests import read_manifests
-from simulator.model.images import CNI
+from simulator.model.images import CNI, ROOTFS
 
 EXAMPLE = (ROOT / "examples/minimal.yaml").read_text()
 CLUSTERFILE = 'kind: Cluster\nspec:\n  image: ["kubernetes:v1.34.3"]\n  hosts: [{ips: [10.0.0.11], roles: [master]}, {ips: [10.0.0.21], roles: [node]}]\n'
@@ -199,8 +199,8 @@ def test_a_mistake_in_a_manifest_gets_its_hint(cli, text, code, says):
         ("gen kubernetes:1.37.3 --masters 10.0.0.11", 2, "write kubernetes:v1.37.3"),
         ("gen kubernetes:v1.37.3 --masters 10.0.0.11 --network cilium", 0, "supports Kubernetes >=1.33.0 <1.37.0"),
         ("gen kubernetes:v1.37.3 --masters 10.0.0.11 --network calico", 2, "pass --network none"),
-        ("run --yes", 2, "omit it: `run` asks nothing"),
-        ("run -y", 2, "omit it: `run` asks nothing"),
+        ("run --yes", 2, "omit it: `run` needs no confirmation"),
+        ("run -y", 2, "to install missing packages without a question, pass --install-packages"),
         ("apply cluster.yaml", 2, "sealcluster apply -f cluster.yaml"),
         ("validate 'my cluster.yaml'", 2, "sealcluster validate -f 'my cluster.yaml'"),
         ("plan cluster.yaml", 2, "sealcluster plan -f cluster.yaml"),
@@ -235,9 +235,21 @@ def test_the_command_that_converts_a_clusterfile_works_and_overwrites_nothing(cl
         edited(FLANNEL, FLANNEL[:-1] + ", values: {chartValues: {KEYS}}}").replace("KEYS", ", ".join(f"k{n}: " for n in range(100))),
         edited(FLANNEL, FLANNEL[:-1] + ", values: {chartValues: {KEYS}}}").replace("KEYS", ", ".join(f"k{n}: y" for n in range(100))),
         EXAMPLE + "---\nkind: ConfigMap\nmetadata: {name: a}\ndata:\n" + "".join(f"  k{n}:\n" for n in range(100)),
+        edited("spec:", "spec:\n  kubeadm: {kubelet: {KEYS}}").replace("KEYS", ", ".join(f"k{n}: 1" for n in range(100))),
     ],
-    ids=["empty keys", "values that Helm reads otherwise", "empty data"],
+    ids=["empty keys", "values that Helm reads otherwise", "empty data", "unknown fields of the kubelet"],
 )
 def test_many_warnings_of_one_kind_are_counted(cli, document):
     done = cli("validate", "-f", "-", stdin=document)
     assert (done.err.count("warning"), "80 more of this kind" in done.err) == (21, True), done.err
+
+
+@pytest.mark.parametrize("key", ["k{}: 1", "k{}:1"], ids=["unknown", "without a space"])
+def test_a_plan_counts_many_warnings_of_one_kind_too(cli, key):
+    cli.machines("a")
+    manifest = cli("gen", ROOTFS, CNI, "--masters", "10.0.0.11").out
+    keys = ", ".join(key.format(n) for n in range(100))
+    text = manifest.replace("\nspec:", f"\nspec:\n  kubeadm: {{kubelet: {{{keys}}}}}")
+    done = cli("plan", "-f", "-", "--password-file", str(cli.password), stdin=text)
+    counted = done.out.count("warning: 80 more of this kind are not shown")
+    assert (counted > 0, done.out.count("spec.kubeadm.kubelet.k")) == (True, 20 * counted), done.out + done.err

@@ -25,6 +25,7 @@ from sealcluster.cli.input.variables import overridden_variables
 from sealcluster.core.errors import TerminalError, invalid_spec
 from sealcluster.core.hosts.identity import IDENTITY
 from sealcluster.core.kubeadm.api_server_files import check_text
+from sealcluster.core.objects import first_warnings
 from sealcluster.pki.custom import read_custom
 from sealcluster.readers import helm_differences, yaml_edit
 from sealcluster.readers.empty_keys import NO_SPACE, empty_keys, glued_name
@@ -34,7 +35,6 @@ ReferencedData = Mapping[tuple[str, str], Mapping[str, str]]
 """Data of Secrets and ConfigMaps that a SealCluster refers to, by (kind, name)."""
 KINDS = ("SealCluster", "Secret", "ConfigMap")
 """The kinds that are read from a manifest."""
-_MAX_WARNINGS = 20
 _DATA_FIELDS = {"Secret": ("data", "stringData"), "ConfigMap": ("binaryData", "data")}
 """The field with base64 and the field with plain text."""
 _OTHER_FIELDS = ("apiVersion", "kind", "metadata", "type", "immutable")
@@ -179,10 +179,8 @@ def warn_of_values(text: str, path: Path) -> None:
 
 def _warn(warnings: Sequence[str]) -> None:
     """Prints the first of these warnings and counts the others, so that they do not bury an error."""
-    for warning in warnings[:_MAX_WARNINGS]:
+    for warning in first_warnings(warnings):
         print_message(f"warning: {warning}")
-    if len(warnings) > _MAX_WARNINGS:
-        print_message(f"warning: {len(warnings) - _MAX_WARNINGS} more of this kind are not shown")
 
 
 def validated(document: Mapping[str, Any]) -> SealCluster:

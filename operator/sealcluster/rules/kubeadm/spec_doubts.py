@@ -12,14 +12,16 @@ from sealcluster.api.built_in import add_on_name
 from sealcluster.api.demands import demands_of
 from sealcluster.api.field_errors import FieldError
 from sealcluster.api.validation.hosts import unused_hold
+from sealcluster.core.objects import first_warnings
 from sealcluster.readers.empty_keys import NO_SPACE, glued_name
 from sealcluster.render.kubeadm.value_types import unknown_fields
 from sealcluster.rules.kubeadm.kubeadm_conflicts import kubeadm_conflicts
 
 
 def spec_doubts(spec: SealClusterSpec) -> Iterator[str]:
-    """Yield a warning for each setting that has no effect, or contradicts another one."""
-    yield from map(str, (*kubeadm_conflicts(spec), *unknown_fields(spec), *ignored_values(spec)))
+    """Yield warnings of settings that have no effect, or contradict others."""
+    for findings in (kubeadm_conflicts(spec), unknown_fields(spec), ignored_values(spec)):
+        yield from first_warnings(map(str, findings))
     yield from unused_hold(spec)
 
 
@@ -31,8 +33,12 @@ def ignored_values(spec: SealClusterSpec) -> Iterator[FieldError]:
             yield from demands_of(name).ignored_values(entry.values or {}, f"spec.images[{index}].values")
 
 
-def misread_keys(spec: SealClusterSpec) -> Iterator[str]:
-    """Yield a warning for each key such as `replicas:2` in the free-form parts of a spec. Elsewhere, an API server has dropped them."""
+def misread_keys(spec: SealClusterSpec) -> list[str]:
+    """Return warnings of keys such as `replicas:2` in the free-form parts of a spec. Elsewhere, an API server has dropped them."""
+    return first_warnings(_glued_keys_of_spec(spec))
+
+
+def _glued_keys_of_spec(spec: SealClusterSpec) -> Iterator[str]:
     for index, entry in enumerate(spec.images):
         yield from _glued_keys(entry.values, f"spec.images[{index}].values")
     yield from _glued_keys(spec.kubeadm.dump(), "spec.kubeadm")
