@@ -48,8 +48,7 @@ nav:
 - Workloads:
   - Add-ons and Helm charts: add-ons.md
   - Storage: storage.md
-  - Ingress and TLS: ingress.md
-  - cert-manager: cert-manager.md
+  - Ingress, TLS and cert-manager: ingress.md
   - Private registries: registries.md
   - Authentication and audit: logins.md
 - Operate:
