@@ -1854,6 +1854,14 @@ spec:
                     x-kubernetes-validations:
                     - message: must be a number from 1 to 2000 or a percentage from 1% to 100%
                       rule: 'type(self) == int ? self >= 1 && self <= 2000 : self.matches(''^(100|[1-9][0-9]?)%$'')'
+                  topologyKey:
+                    maxLength: 317
+                    minLength: 1
+                    type: string
+                    description: 'A label that every worker has in spec.hosts, such as its rack. Only workers with one value
+                      of it are out of service at a time, up to maxUnavailable. They pass the gates together, so replicas
+                      of your storage must be spread over its values. Default: hosts with different values of topology.kubernetes.io/zone
+                      are not drained at the same time.'
                   drain:
                     description: How Nodes are drained.
                     properties:
@@ -2016,8 +2024,8 @@ spec:
                     type: array
                     description: 'Objects of the cluster that must be healthy before the next host is drained for an update,
                       a reboot, its maintenance or its removal, such as the volumes of a replicated storage. With such gates,
-                      these hosts go one at a time. Repairs and renewals of certificates do not wait. The gate for applications
-                      needs no entry: builtIn: Applications only tunes it.'
+                      these hosts go one at a time, or in batches by topologyKey. Repairs and renewals of certificates do
+                      not wait. The gate for applications needs no entry: builtIn: Applications only tunes it.'
                   hold:
                     additionalProperties:
                       maxLength: 63

@@ -199,6 +199,7 @@ UNVARIED: Mapping[str, str] = {
     "registry.domain": "it is immutable, and the model's images name one registry",
     "registry.port": "it is immutable, and the model's images name one registry",
     "rollout.gates": "they only delay drains, and need objects, as in tests/sim/storage",
+    "rollout.topologyKey": "it only orders drains, and needs a label on every worker, as in tests/sim/storage",
     "rollout.approval": "it only delays updates; paths.py withholds an approval as one of its obstacles",
     "paused": "it only delays changes",
 }

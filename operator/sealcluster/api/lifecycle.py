@@ -176,13 +176,18 @@ class Rollout(ApiModel):
     """Maximum number of hosts that are drained at the same time, control-plane hosts included: a number, or a percentage of the number
     of workers, rounded down to at least one host. Hosts that are down, or have left to join again, count too."""
 
+    topology_key: Annotated[str, Field(min_length=1, max_length=317)] | None = None
+    """A label that every worker has in spec.hosts, such as its rack. Only workers with one value of it are out of service at a time, up to
+    maxUnavailable. They pass the gates together, so replicas of your storage must be spread over its values. Default: hosts with different
+    values of topology.kubernetes.io/zone are not drained at the same time."""
+
     drain: Drain = Drain()
     """How Nodes are drained."""
 
     gates: Annotated[tuple[Gate, ...], Field(max_length=16)] | None = None
     """Objects of the cluster that must be healthy before the next host is drained for an update, a reboot, its maintenance or its removal, such as
-    the volumes of a replicated storage. With such gates, these hosts go one at a time. Repairs and renewals of certificates do not wait.
-    The gate for applications needs no entry: builtIn: Applications only tunes it."""
+    the volumes of a replicated storage. With such gates, these hosts go one at a time, or in batches by topologyKey. Repairs and renewals of
+    certificates do not wait. The gate for applications needs no entry: builtIn: Applications only tunes it."""
 
     hold: Labels | None = None
     """Labels that select the workers to hold back, as in a nodeSelector: a worker must have them all in spec.hosts. Held workers keep their pods,

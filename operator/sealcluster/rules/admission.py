@@ -107,7 +107,8 @@ class Admission:
 
         Hosts count whether they are drained for a maintenance, an update, a removal or a repair, or are broken, or are workers that a
         person has cordoned. A drain that has begun goes on, and a host that is down and has no pods that we could stop needs no slot.
-        The restart of a kubelet and the rejoin of a worker take a slot too, but wait for no broken host.
+        The restart of a kubelet and the rejoin of a worker take a slot too, but wait for no broken host. A drain also waits for
+        a host that is out in another rack or zone.
         """
         purpose = slot_of(self._view, action)
         return self._budget.reason_to_wait(self._view.hosts[action.disrupted_host], purpose) if purpose else None
@@ -119,8 +120,9 @@ class Admission:
     def _health_gates(self, action: Action) -> Wait | None:
         """Hold a drain until the user's checks in `spec.rollout.gates` pass, unless it has begun or its host is off or empty.
 
-        With gates for objects, hosts go one at a time whatever the budget allows. Only an update waits for the applications that earlier
-        drains have moved. A PDB is no gate: the drain starts, and then fails and is retried while an eviction is refused.
+        With gates for objects, hosts go one at a time whatever the budget allows, unless `spec.rollout.topologyKey` puts them in one batch.
+        Only an update waits for the applications that earlier drains have moved.
+        A PDB is no gate: the drain starts, and then fails and is retried while an eviction is refused.
         """
         return reason_to_await_gates(self._view, action, self._through_gates) if action.gated else None
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Set
+from collections.abc import Mapping, Set
 from dataclasses import dataclass
 from itertools import combinations
 from typing import TYPE_CHECKING
@@ -68,16 +68,22 @@ class ReplicatedStorage:
     if SealCluster has taken the host of a last complete replica out of service.
     """
 
-    def __init__(self, sim: Simulation, *, copy_seconds: float, lag: float) -> None:
+    def __init__(self, sim: Simulation, *, copy_seconds: float, lag: float, racks: Mapping[str, str] | None = None) -> None:
         self._sim, self._copy_seconds, self._lag = sim, copy_seconds, lag
+        self._racks = racks or {}
+        """By host. No volume has two replicas in one rack."""
         self.lost: Set[str] = frozenset()
         """Machines that never return."""
         hosts = sorted(self._kube().nodes)
-        self._volumes = {f"on-{'-'.join(pair)}": [Replica(host) for host in pair] for pair in combinations(hosts, REPLICAS)}
+        pairs = (pair for pair in combinations(hosts, REPLICAS) if len(set(map(self._rack, pair))) == REPLICAS)
+        self._volumes = {f"on-{'-'.join(pair)}": [Replica(host) for host in pair] for pair in pairs}
         self._history: dict[str, list[tuple[float, str]]] = {name: [(-math.inf, "healthy")] for name in self._volumes}
         self._failed_at: dict[str, float] = {}
         """By volume, when a replica last failed through no doing of SealCluster."""
         self.tick()
+
+    def _rack(self, host: str) -> str:
+        return self._racks.get(host, host)
 
     def _kube(self) -> ModelKube:
         kube = self._sim.model.kube_of(self._sim.state_id())
@@ -123,7 +129,8 @@ class ReplicatedStorage:
             for replica in present[:1]:
                 replica.complete = True
         if any(replica.complete for replica in present):
-            self._copy(replicas, sorted(in_service - {replica.host for replica in replicas}), now)
+            used = {self._rack(replica.host) for replica in replicas}
+            self._copy(replicas, sorted(host for host in in_service if self._rack(host) not in used), now)
 
     def _copy(self, replicas: list[Replica], spare: list[str], now: float) -> None:
         for replica in replicas:

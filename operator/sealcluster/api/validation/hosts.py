@@ -14,6 +14,7 @@ from sealcluster.api.validation.images import env_errors
 
 _LABEL_VALUE = re.compile(r"[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?")
 _MANAGED_LABELS = {"kubernetes.io/hostname", "kubernetes.io/os", "kubernetes.io/arch", "node-role.kubernetes.io/control-plane"}
+_ONLY_OF_NODES = "is a label of Nodes only: give the hosts a label of your own in spec.hosts"
 
 
 def host_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
@@ -102,9 +103,23 @@ def hold_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
         yield FieldError(path, f"selects the control-plane host {host.name}, but only workers can be held: {remedy}")
 
 
+def topology_errors(spec: SealClusterSpec) -> Iterator[FieldError]:
+    """Yields the validation error of `spec.rollout.topologyKey`. A worker without that label could hold the replica of any other."""
+    path, key = "spec.rollout.topologyKey", spec.rollout.topology_key
+    if key is None:
+        return
+    if key in _MANAGED_LABELS:
+        yield FieldError(path, _ONLY_OF_NODES)
+    elif not is_qualified(key):
+        yield FieldError(path, "is not a valid label key: write the key alone, such as example.com/rack")
+    elif lacking := [host for host in spec.workers() if not host.labels.get(key)]:
+        others = f", and {len(lacking) - 1} more lack it" if len(lacking) > 1 else ""
+        yield FieldError(path, f"the worker {lacking[0].name} has no label {key}{others}: give each worker a value for it in spec.hosts")
+
+
 def _selector_errors(selector: Mapping[str, str], path: str) -> Iterator[FieldError]:
     for key in sorted(_MANAGED_LABELS.intersection(selector)):
-        yield FieldError(f"{path}[{key}]", "is a label of Nodes only: give the hosts a label of your own in spec.hosts")
+        yield FieldError(f"{path}[{key}]", _ONLY_OF_NODES)
     yield from _label_errors({key: value for key, value in selector.items() if key not in _MANAGED_LABELS}, path)
 
 

@@ -14,7 +14,7 @@ from sealcluster.api.scalars import duration
 from sealcluster.api.schedule import starts, time_zone
 from sealcluster.api.spec import SealClusterSpec
 from sealcluster.api.validation.add_ons import add_on_errors, registry_errors
-from sealcluster.api.validation.hosts import hold_errors, host_errors, host_script_errors
+from sealcluster.api.validation.hosts import hold_errors, host_errors, host_script_errors, topology_errors
 from sealcluster.api.validation.images import image_errors
 from sealcluster.api.validation.kubeadm import api_server_errors, certificate_name_errors, host_kubelet_errors, kubeadm_errors
 
@@ -41,6 +41,7 @@ def validate(spec: SealClusterSpec) -> list[FieldError]:
         host_errors,
         host_script_errors,
         hold_errors,
+        topology_errors,
         _network_errors,
         _dual_stack_errors,
         _endpoint_errors,

@@ -6,6 +6,7 @@ rules. A *drain* cordons a Node and evicts its pods. The *budget* is the number 
 
 - May a host be rebooted now, or its etcd member, API server or controllers be stopped? `disruption.py`
 - How many hosts may be drained at once, and which ones count against `spec.rollout.maxUnavailable`? `drains.py`
+- Which hosts may be out of service together, by their rack or zone? `topology.py`
 - Does the next drain wait for the objects in `spec.rollout.gates` to be healthy? `health_gates.py`
 - Could the pods that it evicts return? `refused_pods.py`
 - When may a drained host take pods again? `trial.py`

@@ -17,6 +17,7 @@ from sealcluster.core.state.hosts import Departure
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
+from sealcluster.rules.disruption.topology import are_apart, topology_key
 from sealcluster.rules.disruption.trial import fails_trial
 from sealcluster.rules.hosts.operating_system import is_going_down
 from sealcluster.rules.names import CONVERSION_JOB, running_job
@@ -39,6 +40,9 @@ class Absence(Enum):
     """Pods do not work on it, or that is not proved yet."""
     CORDONED = auto()
     """A person keeps new pods off this worker."""
+
+
+_DRAINED = (Absence.TAKEN_OUT, Absence.UPDATING, Absence.RESERVED)
 
 
 class Budget:
@@ -71,9 +75,20 @@ class Budget:
         view = self._view
         counted = self._counted_by(host, purpose)
         if sum(len(hosts) - (host.name in hosts) for hosts in counted) < max_unavailable(view):
-            return None
+            return self._wait_for_other_domain(host, purpose, counted)
         wait = next(wait for hosts in counted for name, wait in hosts.items() if name != host.name)
         return wait.because(f"spec.rollout.maxUnavailable is {view.spec.rollout.max_unavailable}").behind(wait.host)
+
+    def _wait_for_other_domain(self, host: HostView, purpose: Purpose, counted: list[dict[str, Wait]]) -> Wait | None:
+        """Return the wait for an unavailable host in another rack or zone. It is one that a budget of 1 would wait for, so it ends as that does."""
+        view = self._view
+        if purpose in (Purpose.REJOIN, Purpose.RESTART):  # they evict no pod
+            return None
+        absent = {name: wait for hosts in counted for name, wait in hosts.items() if name != host.name}
+        if view.spec.rollout.topology_key is None:  # a broken host must not stop clusters that have asked for nothing
+            absent = {name: wait for name, wait in absent.items() if any(name in self._absent[kind] for kind in _DRAINED)}
+        wait = next((wait for name, wait in absent.items() if are_apart(view, host, view.hosts[name])), None)
+        return wait and wait.because(f"it has another {topology_key(view)}").behind(wait.host)
 
     def _counted_by(self, host: HostView, purpose: Purpose) -> list[dict[str, Wait]]:
         """Return the unavailable hosts that this work waits for."""

@@ -1,6 +1,6 @@
 """Decide what a drain waits for under `spec.rollout.gates`.
 
-With gates for objects, hosts go down one at a time, and the next one only when these objects are healthy again.
+With gates for objects, hosts go down one at a time or in the batches of `topology`, and the next ones only when these objects are healthy again.
 `rules.rollout.applications` decides for the built-in gate. A host that has passed the gates is never held again, because
 its own drain may be what closes them.
 """
@@ -16,6 +16,7 @@ from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Kind, Wait, WaitCause
 from sealcluster.rules import waits
 from sealcluster.rules.disruption.drains import is_off_or_empty
+from sealcluster.rules.disruption.topology import share_a_batch
 from sealcluster.rules.removal.removal_guards import replacement_guard
 from sealcluster.rules.rollout.applications import reason_to_await_applications
 
@@ -37,7 +38,9 @@ def _reason_to_await_objects(view: ClusterView, host: HostView, starting: Sequen
     gates = view.spec.rollout.object_gates
     if not gates:
         return None
-    other = _other_host_in_progress(view, host.name, starting)
+    # A batch passes in one pass, on one verdict. A host that joined it later could not tell its drains from a new fault elsewhere.
+    strangers = [action for action in starting if not share_a_batch(view, host, view.hosts[action.host])]
+    other = _other_host_in_progress(view, host.name, strangers)
     if other is not None:
         return _wait_for_host(other)
     verdict = view.gates

@@ -14,6 +14,7 @@ from sealcluster.core.journal_steps import ETCD_PATCH_JOB, INIT_SCRIPT, UPDATE_J
 from sealcluster.core.versions.upgrade_path import kubelet_skew
 from sealcluster.core.view import ClusterView
 from sealcluster.rules.disruption.drains import max_unavailable
+from sealcluster.rules.disruption.topology import most_workers_together
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +59,7 @@ def estimate(view: ClusterView, joined: Sequence[HostView], left: Sequence[HostV
     per_undrained_step = upgrade_took or per_control_plane
     per_worker = fmean(workers_took or [per_control_plane])
 
-    worker_batches = math.ceil(count.workers_left / max_unavailable(view))
+    worker_batches = math.ceil(count.workers_left / min(max_unavailable(view), most_workers_together(view) or 1))
     seconds = count.undrained_left * per_undrained_step + count.control_plane_left * per_control_plane
     seconds += worker_batches * per_worker
     steps = (count.finished, count.total) if len(minors) > 1 else None

@@ -16,6 +16,7 @@ from sealcluster.rules import waits
 from sealcluster.rules.adoption.conversion import ready_for_conversion
 from sealcluster.rules.disruption.disruption import first_obstacle, reason_not_to_disrupt
 from sealcluster.rules.disruption.drains import Budget, max_unavailable
+from sealcluster.rules.disruption.topology import domain_of
 from sealcluster.rules.disruption.trial import fails_trial
 from sealcluster.rules.etcd.snapshots import update_awaiting_snapshot
 from sealcluster.rules.etcd.versions import needed_patch, waiting_for_member_patch
@@ -39,7 +40,7 @@ RECONNECT_JOB = "reconnect"
 NO_NETWORK = "container runtime network not ready"
 """How a kubelet's message begins if it has no other complaint. It puts several in brackets."""
 
-UpdateOrder = tuple[bool, bool, tuple[int, ...], bool, bool, bool]
+UpdateOrder = tuple[bool, bool, tuple[int, ...], bool, bool, bool, str]
 """The sort key that `update_order` returns."""
 
 
@@ -392,7 +393,7 @@ def update_order(view: ClusterView, host: HostView) -> UpdateOrder:
 
     Control-plane hosts come first, the one with the oldest control plane before the others. Among equals, those whose
     etcd needs a patch come first, then those that an earlier update left unfinished or cordoned, then those that the
-    latest edit may cure of the one before it.
+    latest edit may cure of the one before it. The others go rack by rack.
     """
     image = next_intermediate(view, host)
     unfinished = earlier_update_failed(view, host) or drain_of(view, host).has_planned_cordon
@@ -403,6 +404,7 @@ def update_order(view: ClusterView, host: HostView) -> UpdateOrder:
         not needed_patch(view, host),
         not unfinished,
         not has_former_update(view, host),
+        domain_of(view, host),
     )
 
 
