@@ -1,4 +1,4 @@
-"""Bring joined hosts to the node addresses of the spec. See "Hosts that move" in docs/design/architecture.md.
+"""Bring joined hosts to the node addresses of the spec. See "Hosts that move" in docs/design/joins-and-moves.md.
 
 A host gets certificates for both addresses and restarts with the new one. Then etcd learns it, and the pods in the
 host's network restart. Load balancers, firewalls, /etc/hosts and the kubeconfig follow in their own phases.
