@@ -108,7 +108,7 @@ OPERATION: Mapping[Reason, Entry] = {
     Reason.NO_OPERATOR: for_cluster(
         C.READY,
         TERMINAL,
-        "No operator is managing the cluster, so nothing is observed, repaired or backed up. Only the command line and the live page report this: "
+        "No operator is managing the cluster, so nothing is observed or repaired. Only the command line and the live page report this: "
         "the object itself keeps the status that the operator wrote last.",
         "Start the operator again. For a self-managed cluster, run `sealcluster take-back`, then `sealcluster retry`.",
     ),
