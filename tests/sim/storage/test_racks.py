@@ -87,3 +87,20 @@ def test_zones_are_drained_in_turn_with_no_setting():
         assert batches == [{"w1", "w3"}, {"w2", "w4"}]
 
     simulate(racked(ZONE_LABEL), scenario)
+
+
+def test_workers_get_new_names_zone_by_zone():
+    def zoned(prefix):
+        workers = [{**row, "name": prefix + row["name"], "labels": {ZONE_LABEL: RACKS[row["name"]]}} for row in rows("w1", "w2")]
+        return specs.spec(hosts=[*rows("m1"), *workers], rollout={"maxUnavailable": 2})
+
+    async def scenario(sim):
+        def look(_report):
+            assert any(node.ready and not node.unschedulable for name, node in sim.kube.nodes.items() if name != "m1")
+
+        await sim.settled()
+        sim.each.append(look)
+        await sim.apply(zoned("new-"))
+        assert sorted(sim.kube.nodes) == ["m1", "new-w1", "new-w2"]
+
+    simulate(zoned(""), scenario)

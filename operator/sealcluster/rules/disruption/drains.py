@@ -17,7 +17,7 @@ from sealcluster.core.state.hosts import Departure
 from sealcluster.core.view import ClusterView
 from sealcluster.core.waits import Wait
 from sealcluster.rules import waits
-from sealcluster.rules.disruption.topology import are_apart, topology_key
+from sealcluster.rules.disruption.topology import in_other_domains, topology_key
 from sealcluster.rules.disruption.trial import fails_trial
 from sealcluster.rules.hosts.operating_system import is_going_down
 from sealcluster.rules.names import CONVERSION_JOB, running_job
@@ -42,7 +42,7 @@ class Absence(Enum):
     """A person keeps new pods off this worker."""
 
 
-_DRAINED = (Absence.TAKEN_OUT, Absence.UPDATING, Absence.RESERVED)
+_DRAINED = (Absence.TAKEN_OUT, Absence.UPDATING, Absence.RESERVED, Absence.AWAITING_JOIN)
 
 
 class Budget:
@@ -82,13 +82,22 @@ class Budget:
     def _wait_for_other_domain(self, host: HostView, purpose: Purpose, counted: list[dict[str, Wait]]) -> Wait | None:
         """Return the wait for an unavailable host in another rack or zone. It is one that a budget of 1 would wait for, so it ends as that does."""
         view = self._view
-        if purpose in (Purpose.REJOIN, Purpose.RESTART):  # they evict no pod
-            return None
-        absent = {name: wait for hosts in counted for name, wait in hosts.items() if name != host.name}
-        if view.spec.rollout.topology_key is None:  # a broken host must not stop clusters that have asked for nothing
-            absent = {name: wait for name, wait in absent.items() if any(name in self._absent[kind] for kind in _DRAINED)}
-        wait = next((wait for name, wait in absent.items() if are_apart(view, host, view.hosts[name])), None)
-        return wait and wait.because(f"it has another {topology_key(view)}").behind(wait.host)
+        for hosts in counted:
+            for name in in_other_domains(view, host, hosts):
+                if self._holds_other_domains(view.hosts[name], purpose) and not _may_need_cure_of(view, view.hosts[name], host):
+                    return hosts[name].because(f"it has another {topology_key(view)}").behind(hosts[name].host)
+        return None
+
+    def _holds_other_domains(self, absent: HostView, purpose: Purpose) -> bool:
+        """Return True if this unavailable host holds up such work in other racks or zones."""
+        has_key = self._view.spec.rollout.topology_key is not None
+        if purpose in (Purpose.REJOIN, Purpose.RESTART):  # they evict no pod, but restarts in all racks would leave no replica Ready
+            return has_key and absent.name in self._absent[Absence.RESTARTING]
+        if has_key:
+            return True
+        # A host that broke by itself must not stop clusters that have asked for nothing.
+        drain = drain_of(self._view, absent)
+        return drain.has_our_cordon or bool(drain.purposes) or any(absent.name in self._absent[kind] for kind in _DRAINED)
 
     def _counted_by(self, host: HostView, purpose: Purpose) -> list[dict[str, Wait]]:
         """Return the unavailable hosts that this work waits for."""
@@ -107,7 +116,11 @@ class Budget:
         if service_of(view, host) is Service.STOPPED and (host.facts is None or is_off_or_empty(view, host)):
             return []
         ignored = self._ignored_by(host, purpose)
-        return [hosts for kind, hosts in self._absent.items() if kind not in ignored]
+        counted = [hosts for kind, hosts in self._absent.items() if kind not in ignored]
+        if _is_down_before_maintenance(view, host):  # such hosts count as taken out, so they go by name, or each would wait for the others
+            later = {other.name for other in view.desired_hosts if other.name > host.name and _is_down_before_maintenance(view, other)}
+            return [{name: wait for name, wait in hosts.items() if name not in later} for hosts in counted]
+        return counted
 
     def _ignored_by(self, host: HostView, purpose: Purpose) -> set[Absence]:
         """Return the kinds of hosts that this one does not wait for, because they may wait for it."""
@@ -126,6 +139,17 @@ class Budget:
         if purpose is Purpose.UPDATE and _joins_await_update(self._view):
             ignored.add(Absence.AWAITING_JOIN)
         return ignored
+
+
+def _is_down_before_maintenance(view: ClusterView, host: HostView) -> bool:
+    """Return True if the host's Node is not Ready, and the drain for its maintenance has not begun."""
+    return host.set_aside and not view.has_ready_node(host) and not is_out_of_service(view, host)
+
+
+def _may_need_cure_of(view: ClusterView, drained: HostView, host: HostView) -> bool:
+    """Return True if a drain is stuck while this host is broken. Its PDB or its replicas may wait for that host's repair or update."""
+    failure = hosts_with_blocked_drain(view).get(drained.name)
+    return failure is not None and failure.problem.terminal and service_of(view, host).fails
 
 
 def _awaited_by_restart(view: ClusterView, host: HostView) -> tuple[Absence, ...]:
