@@ -45,21 +45,22 @@ class Stage(Enum):
 class Admission:
     """The checks for one pass. What it has let through does not run yet, so it remembers that for the actions that follow."""
 
-    def _checks(self) -> tuple[tuple[Stage, WaitCause, Callable[[Action], Wait | None]], ...]:
+    @classmethod  # bound methods would form a cycle, which keeps the view of each pass in memory
+    def _checks(cls) -> tuple[tuple[Stage, WaitCause, Callable[[Admission, Action], Wait | None]], ...]:
         """Return the checks in their order, each with the cause of its waits unless they name a closer one."""
         return (
-            (Stage.PLANNED, WaitCause.PERMIT, self._permit),
-            (Stage.PLANNED, WaitCause.RUNNING_SPEC, self._running_spec),
-            (Stage.PLANNED, WaitCause.MAINTENANCE, self._awaited_host_in_maintenance),
-            (Stage.PLANNED, WaitCause.PRECONDITION, self._own_precondition),
-            (Stage.DUE, WaitCause.REPLACED_FILES, self._replaced_files),
-            (Stage.DUE, WaitCause.CONTROL_PLANE, self._control_plane),
-            (Stage.DUE, WaitCause.RESTORE, self._restore),
-            (Stage.DUE, WaitCause.BUDGET, self._room_in_budget),
-            (Stage.DUE, WaitCause.REFUSED_PODS, self._refused_pods),
-            (Stage.DUE, WaitCause.TURN_AT_GATES, self._health_gates),
-            (Stage.STARTING, WaitCause.OTHER_JOB, self._other_job),
-            (Stage.STARTING, WaitCause.ETCD_MEMBERS, self._etcd_members),
+            (Stage.PLANNED, WaitCause.PERMIT, cls._permit),
+            (Stage.PLANNED, WaitCause.RUNNING_SPEC, cls._running_spec),
+            (Stage.PLANNED, WaitCause.MAINTENANCE, cls._awaited_host_in_maintenance),
+            (Stage.PLANNED, WaitCause.PRECONDITION, cls._own_precondition),
+            (Stage.DUE, WaitCause.REPLACED_FILES, cls._replaced_files),
+            (Stage.DUE, WaitCause.CONTROL_PLANE, cls._control_plane),
+            (Stage.DUE, WaitCause.RESTORE, cls._restore),
+            (Stage.DUE, WaitCause.BUDGET, cls._room_in_budget),
+            (Stage.DUE, WaitCause.REFUSED_PODS, cls._refused_pods),
+            (Stage.DUE, WaitCause.TURN_AT_GATES, cls._health_gates),
+            (Stage.STARTING, WaitCause.OTHER_JOB, cls._other_job),
+            (Stage.STARTING, WaitCause.ETCD_MEMBERS, cls._etcd_members),
         )
 
     def _permit(self, action: Action) -> Wait | None:
@@ -173,7 +174,7 @@ class Admission:
     def _ask(self, stage: Stage, action: Action) -> Action:
         """Return the action with the wait of the first check of this stage that objects."""
         for cause, check in self._by_stage[stage]:
-            wait = check(action)
+            wait = check(self, action)
             if wait is None:
                 continue
             if cause is WaitCause.PRECONDITION:
