@@ -45,6 +45,16 @@ def rows(machine):
     return [tuple(line.split()[2:6]) for line in lines]
 
 
+def journal_at_rest(machine):
+    """The journal at a moment at which no job runs. The timers and the first backups follow Ready, also on workers."""
+
+    def look():
+        journal = rows(machine)
+        return {row[1:] for row in journal if row[0] == "started"} <= {row[1:] for row in journal if row[0] != "started"} and journal
+
+    return wait_for(f"every attempt on {machine.name} to end", look, 60)
+
+
 def record(here):
     """The cluster's durable record."""
     data = json.loads(here.plane.get("/api/v1/namespaces/default/secrets/ha-state")[1])["data"]
@@ -100,7 +110,7 @@ def seen(here, line):
 def check_that_nothing_was_done_twice(here, masters):
     machines = here.site.lab.machines
     wait_for_copies(machines, masters)
-    journals = {name: rows(machine) for name, machine in machines.items()}
+    journals = {name: journal_at_rest(machine) for name, machine in machines.items()}
     state = record(here)
 
     started = [(name, row) for name, rows in journals.items() for row in rows if row[:2] == ("started", "kubeadm-init")]
