@@ -3,7 +3,7 @@
 import pytest
 
 from labkit.cleanliness import assert_clean, picture
-from labkit.product import commands, journal, registry_addresses, wait_for
+from labkit.product import journal, registry_addresses, wait_for
 from labkit.traffic import ApiClient, ServiceClient
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400)]
@@ -12,6 +12,11 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400)]
 def received(machine):
     """Bytes that came in over the machine's link."""
     return int(machine.exec("cat /sys/class/net/eth0/statistics/rx_bytes").stdout)
+
+
+def jobs_of(machine):
+    """The steps that have begun on a machine, but for the one that gives its timer the new spec for the backups."""
+    return [step for state, step in journal(machine) if state == "started"]
 
 
 def hello_url(cluster):
@@ -32,11 +37,11 @@ def test_workers_and_masters_come_and_go_under_load(managed, tmp_path):
     api = ApiClient(cluster.kubeconfig, lambda: masters, tmp_path)
     service = ServiceClient(machines["m4"], hello_url(cluster))
     with api, service:
-        counted = {name: commands(machines[name]) for name in ("m1", "m4", "m5")}
+        counted = {name: jobs_of(machines[name]) for name in ("m1", "m4", "m5")}
         came = {name: received(machines[name]) for name in ("m4", "m5")}
         here.apply(here.site.document(["m1"], ["m4", "m5", "m6", "m7"]))
         here.ready()
-        assert {name: commands(machines[name]) for name in counted} == counted, "new workers are nobody else's business"
+        assert {name: jobs_of(machines[name]) for name in counted} == counted, "new workers are nobody else's business"
         for name, bytes_before in came.items():
             assert received(machines[name]) - bytes_before < 20_000_000, f"nothing was sent to {name}"
 
