@@ -3,7 +3,7 @@
 import pytest
 
 from labkit.cleanliness import assert_clean, picture
-from labkit.product import journal, registry_addresses, wait_for
+from labkit.product import commands, journal, registry_addresses, wait_for
 from labkit.traffic import ApiClient, ServiceClient
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400)]
@@ -37,11 +37,13 @@ def test_workers_and_masters_come_and_go_under_load(managed, tmp_path):
     api = ApiClient(cluster.kubeconfig, lambda: masters, tmp_path)
     service = ServiceClient(machines["m4"], hello_url(cluster))
     with api, service:
-        counted = {name: jobs_of(machines[name]) for name in ("m1", "m4", "m5")}
+        counted = {name: commands(machines[name]) for name in ("m4", "m5")}
+        jobs_of_master = jobs_of(machines["m1"])
         came = {name: received(machines[name]) for name in ("m4", "m5")}
         here.apply(here.site.document(["m1"], ["m4", "m5", "m6", "m7"]))
         here.ready()
-        assert {name: jobs_of(machines[name]) for name in counted} == counted, "new workers are nobody else's business"
+        assert {name: commands(machines[name]) for name in counted} == counted, "new workers are nobody else's business"
+        assert jobs_of(machines["m1"]) == jobs_of_master, "only its timer learns of them"
         for name, bytes_before in came.items():
             assert received(machines[name]) - bytes_before < 20_000_000, f"nothing was sent to {name}"
 
