@@ -2115,8 +2115,8 @@ spec:
                       message: 'must be a duration such as 90s, 1h30m or 10y: whole numbers with y, w, d, h, m or s, more
                         than zero'
                   task:
-                    description: Script that runs once on every host, one host after another. Updates of Kubernetes, its settings
-                      and a reboot share the same drain.
+                    description: Script that runs once on every host, on up to maxUnavailable at a time. Updates of Kubernetes,
+                      its settings and a reboot share the same drain.
                     properties:
                       configMapKeyRef:
                         description: Key of a ConfigMap with the script. Every host runs it once like a host script, after

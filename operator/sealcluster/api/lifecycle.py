@@ -219,7 +219,7 @@ class Rollout(ApiModel):
     Numbers with units, such as 1h30m: y (365 days), w, d, h, m (minutes) or s."""
 
     task: Task | None = None
-    """Script that runs once on every host, one host after another. Updates of Kubernetes, its settings and a reboot share the same drain."""
+    """Script that runs once on every host, on up to maxUnavailable at a time. Updates of Kubernetes, its settings and a reboot share the same drain."""
 
     reboot: Reboot = Reboot.NEVER
     """Whether hosts are rebooted, one after another and drained. IfRequired: when the operating system asks for it, with the file
