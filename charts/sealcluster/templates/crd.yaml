@@ -1135,7 +1135,7 @@ spec:
                 type: object
                 default: {}
               endpoint:
-                description: Address of the control plane inside the cluster.
+                description: Addresses of the control plane, for the hosts and for clients outside the cluster.
                 properties:
                   host:
                     maxLength: 253

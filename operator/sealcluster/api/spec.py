@@ -123,7 +123,7 @@ class SealClusterSpec(ApiModel):
     """Networks of pods and Services."""
 
     endpoint: Endpoint = Endpoint()
-    """Address of the control plane inside the cluster."""
+    """Addresses of the control plane, for the hosts and for clients outside the cluster."""
 
     registry: Registry = Registry()
     """Container registry inside the cluster."""
