@@ -74,6 +74,23 @@ async def test_a_binary_that_is_slow_to_answer_still_counts_as_replaced(host):
     assert (await content(host)).replaced == (ReplacedFile(CONTAINERD, "containerd"),)
 
 
+@pytest.mark.parametrize(
+    ("steps", "is_examined"),
+    [
+        (("rootfs-parts", "rootfs", "init"), True),
+        (("rootfs", "init", "rootfs-parts"), False),
+        (("rootfs-parts", "init", "rootfs"), False),
+        (("init", "rootfs", "init"), True),
+        (("rootfs", "init", "restore-rootfs"), True),
+    ],
+)
+async def test_no_binary_is_started_while_an_update_has_replaced_only_the_sources(host, steps, is_examined):
+    write(host, {CONTAINERD: f"#!/bin/sh\ntouch {host.file('/has-run')}\n"})
+    write(host, {"/var/lib/sealcluster/journal": "".join(f"j1 1 done {step} abc 1 0 .\n" for step in steps)})
+    assert bool((await content(host)).replaced) is is_examined
+    assert host.file("/has-run").exists() is is_examined
+
+
 async def test_a_diverted_file_is_not_the_packages(host):
     install(host, {CONTAINERD: THEIRS})
     write(host, {"/var/lib/dpkg/diversions": f"{CONTAINERD}\n{CONTAINERD}.distrib\n:\n"})

@@ -6,7 +6,13 @@ shares_kernel() {
 	[ -e "$R/run/systemd/container" ] || [ ! -e "$R/proc/sys/net/ipv4/neigh/default/gc_thresh1" ]
 }
 
-# describe_files <patterns of the sources>. Programs are compared by size: their digests would take a second.
+# awaits_init <latest entries of the journal>: has an update replaced the sources, and not yet installed them? Our own binaries then differ
+# from them, and each observation would start all of them to no purpose.
+awaits_init() {
+	case $1 in *' init '*' rootfs-parts '* | *' init '*' rootfs '*) ;; *) return 1 ;; esac
+}
+
+# describe_files <patterns of the sources>: also sets `sizes`. Programs are compared by size: their digests would take a second.
 describe_files() {
 	# shellcheck disable=SC2086 # the patterns are lines, and are to be expanded
 	set -- $1
@@ -21,7 +27,6 @@ describe_files() {
 	section image-sizes
 	sizes=$(exec stat -L -c '%s %a %n' "$@")
 	printf '%s\n' "$sizes"
-	describe_replaced_files "$sizes"
 }
 
 # describe_settings <paths below /proc/sys> <pattern of their names>
@@ -92,7 +97,7 @@ describe_binaries() {
 	done
 }
 
-# describe_content <sources> <settings> <pattern> <modules>: the arguments are lines. Call it in the root directory.
+# describe_content <sources> <settings> <pattern> <modules> <latest entries of the journal>: the arguments are lines. Call it in the root directory.
 describe_content() {
 	separators=$IFS IFS=$newline
 	describe_settings "$2" "$3"
@@ -100,6 +105,7 @@ describe_content() {
 	describe_binaries
 	if [ -e "$S/image/kubelet.files" ]; then
 		describe_files "$1"
+		awaits_init "$5" || describe_replaced_files "$sizes"
 		shares_kernel || describe_modules "$4"
 	fi
 	IFS=$separators

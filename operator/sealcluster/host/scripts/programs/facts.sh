@@ -201,7 +201,7 @@ if [ -n "$REGISTRY" ]; then
 fi
 
 if [ -n "$IMAGE_SETTINGS" ] && [ -n "$is_node" ]; then
-	describe_content "$IMAGE_SOURCES" "$IMAGE_SETTINGS" "$IMAGE_NAMES" "$IMAGE_MODULES" 2>/dev/null
+	describe_content "$IMAGE_SOURCES" "$IMAGE_SETTINGS" "$IMAGE_NAMES" "$IMAGE_MODULES" "$entries" 2>/dev/null
 	describe_containerd "$IMAGE_ROOT" 2>/dev/null
 fi
 
