@@ -2121,7 +2121,7 @@ spec:
                       configMapKeyRef:
                         description: Key of a ConfigMap with the script. Every host runs it once like a host script, after
                           its Node has been drained. It runs again when its text changes, and after an interruption. To ask
-                          for a reboot, it creates the file /run/reboot-required.
+                          for a reboot, it creates the file /run/sealcluster-reboot.
                         properties:
                           name:
                             description: Name of the Secret or ConfigMap, in the namespace of the SealCluster.

@@ -90,7 +90,7 @@ class Task(ApiModel):
 
     config_map_key_ref: KeyRef
     """Key of a ConfigMap with the script. Every host runs it once like a host script, after its Node has been drained. It runs again when its text
-    changes, and after an interruption. To ask for a reboot, it creates the file /run/reboot-required."""
+    changes, and after an interruption. To ask for a reboot, it creates the file /run/sealcluster-reboot."""
 
     timeout: Duration = "30m"
     """How long the script may run on a host.
