@@ -142,17 +142,17 @@ class WireWorkloads:
         """The Leases, which were renewed a moment ago."""
         return dict.fromkeys(await self._wire.ask("leases"), LeaderLease(time.time(), 15))
 
-    async def pod_refusal(self) -> str:
+    async def pod_refusal(self, namespace: str) -> str:
         """The answer to a dry run of a new pod."""
         return str(await self._wire.ask("admission"))
 
     async def write_canary(self, version: str, ports: tuple[int, ...], api_port: int) -> str:
         """One request, which is admitted like that pod."""
-        return await self.pod_refusal()
+        return await self.pod_refusal("default")
 
     async def kubelet_error(self, host: str, node: str) -> str:
         """One request with an answer that is just as empty."""
-        return await self.pod_refusal()
+        return await self.pod_refusal("default")
 
     async def serving_requests(self) -> tuple[ServingRequest, ...]:
         """No kubelet asks for a certificate."""

@@ -8,7 +8,6 @@ import logging
 import pickle
 import sys
 import time
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +21,8 @@ from simulator.model.model import Model
 ROOT = Path(__file__).resolve().parents[2]
 CRD = ROOT / "crds" / "sealclusters.sealcluster.io.yaml"
 LIMIT = 100_000.0
+LEAD = 3600.0
+"""Seconds before now at which the model begins. The benchmark's operator runs in real time, in which certificates and snapshots must not be due."""
 
 
 def create(control_planes: int, workers: int) -> dict[str, Any]:
@@ -32,6 +33,7 @@ def create(control_planes: int, workers: int) -> dict[str, Any]:
     """
     management_plane.Model = lambda seed: Model(seed, 0.0)  # type: ignore[assignment,misc]  # a model without durations
     budgets.HOSTS = budgets.UPLOADS = 10_000  # and without limits for parallel work
+    clock.EPOCH = time.time() - LEAD
     stored: dict[str, Any] = {}
 
     async def main() -> None:
@@ -58,7 +60,7 @@ def create(control_planes: int, workers: int) -> dict[str, Any]:
         stored["workload"] = pickle.dumps(await workload.facts())
         stored["network"] = pickle.dumps(await workload.network_objects())
         stored["leases"] = pickle.dumps(tuple(await workload.leader_leases()))
-        stored["admission"] = pickle.dumps(await workload.pod_refusal())
+        stored["admission"] = pickle.dumps(await workload.pod_refusal("default"))
         await plane.end()
 
     clock.run(main(), limit=10 * LIMIT)
@@ -70,9 +72,7 @@ def _facts(plane: management_plane.Plane, name: str, preflight: bool) -> Any:
     control_plane = machine.files.exists("/etc/kubernetes/admin.conf")
     balancers = () if control_plane else balancer_targets(specs.spec())
     query = FactsQuery(etcd=control_plane, certificates=control_plane, balancers=balancers, preflight=preflight)
-    found = observe.host_facts(plane.model, machine, query, plane.model.now())
-    # The operator of the benchmark runs in real time, where a snapshot from the model's time would be due again.
-    return replace(found, snapshots=tuple(replace(snapshot, time=int(time.time())) for snapshot in found.snapshots))
+    return observe.host_facts(plane.model, machine, query, plane.model.now())
 
 
 if __name__ == "__main__":
