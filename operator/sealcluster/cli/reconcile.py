@@ -44,7 +44,7 @@ from sealcluster.engine.records.state_store import immutable_values
 from sealcluster.rules.add_ons.single_network import refused_networks
 from sealcluster.rules.etcd.snapshots import without_snapshot
 from sealcluster.rules.hosts.missing_data import DISK_PREFIX
-from sealcluster.rules.kubeadm.kubelet_flags import refused_registrations
+from sealcluster.rules.kubeadm.refused_settings import refused_settings
 from sealcluster.rules.removal.host_removal import what_is_left
 from sealcluster.rules.self_managed.handover import requests_for_operator
 from sealcluster.rules.self_managed.self_management import operator_entry
@@ -218,7 +218,7 @@ def validate_request(context: Context, records: Records, before: SealCluster | N
     state, _ = context.environment.run(records.management.load_state())
     made_from = immutable_values(state)
     problems = validate_change(made_from, cluster.spec) or subnet_errors(cluster.spec, made_from)
-    problems = problems or (refused_registrations(state, cluster.spec) if state else [])
+    problems = problems or (refused_settings(state, cluster.spec) if state else [])
     if problems := problems or _second_networks(context, records, before, cluster):
         raise InvalidSealCluster(problems)
     return cluster.model_copy(update={"spec": with_subnets(cluster.spec, made_from)})

@@ -12,7 +12,7 @@ from sealcluster.core.state import StateRecord
 from sealcluster.engine.ports import Desired
 from sealcluster.engine.records.state_store import with_recorded_subnets
 from sealcluster.rules.add_ons.single_network import refused_networks
-from sealcluster.rules.kubeadm.kubelet_flags import refused_registrations
+from sealcluster.rules.kubeadm.refused_settings import refused_settings
 from sealcluster.rules.records.running_spec import accepted_spec
 from sealcluster.rules.removal.removal_approval import missing_removal_approval, refused_removals, unapproved_removal
 
@@ -24,7 +24,7 @@ def with_acceptable_spec(desired: Desired, state: StateRecord, out_of_reach: Con
     annotations = {} if desired.refused else desired.annotations
     removal = None
     errors = refused_removals(state, desired.spec, annotations, out_of_reach) or refused_networks(state, desired.spec)
-    if errors := errors or refused_registrations(state, desired.spec):
+    if errors := errors or refused_settings(state, desired.spec):
         problem = Problem(errors[0].reason, f"{errors[0]}; the previous spec stays in force", cluster=True)
     elif removal := unapproved_removal(state, desired.spec, annotations, desired.removal_approval, out_of_reach, now):
         problem = missing_removal_approval(removal, desired.name, desired.namespace, desired.managed_by)

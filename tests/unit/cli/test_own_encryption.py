@@ -63,3 +63,13 @@ def test_the_backups_in_an_s3_store_have_them(cli):
     assert cli("snapshots", "--take").code == 0
     (folder,) = cli.environment.store.objects.values()
     assert {files[OWN_KEYS] for _, files in folder.values()} == {KEYS}
+
+
+def test_an_edit_that_turns_the_encryption_off_is_refused_and_not_stored(cli):
+    cli.machines("a")
+    assert cli.run().code == 0
+    document = manifest(cli)
+    document["spec"]["kubeadm"] = {"cluster": {"apiServer": {"extraArgs": [{"name": "encryption-provider-config", "value": ""}]}}}
+    done = apply(cli, document)
+    assert (done.code, "needs that key to read the stored Secrets" in " ".join(done.err.split())) == (2, True), done.err
+    assert "encryption-provider-config" not in yaml.safe_dump(manifest(cli)["spec"])

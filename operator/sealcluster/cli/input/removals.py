@@ -14,7 +14,7 @@ from sealcluster.core.errors import invalid_spec
 from sealcluster.core.host_view import HostView
 from sealcluster.core.state import StateRecord
 from sealcluster.rules.add_ons.single_network import refused_networks
-from sealcluster.rules.kubeadm.kubelet_flags import refused_registrations
+from sealcluster.rules.kubeadm.refused_settings import refused_settings
 from sealcluster.rules.removal.removal_approval import describe_removal, refused_removals, unapproved_removal
 from sealcluster.rules.self_managed.self_management import own_removal_approval
 
@@ -30,12 +30,12 @@ def confirm_removals(
 ) -> SealCluster:
     """Returns the SealCluster, with the approval of its removal if that needs one. Raises TerminalError if the user declines.
 
-    Raises InvalidSealCluster if the records refuse the removal of a host, another pod network, or an edit of kubeadm's `init` or `join`.
+    Raises InvalidSealCluster if the records refuse the removal of a host, another pod network, or an edit of `spec.kubeadm`.
     Without a terminal it only names the hosts, so that scripts go on, unless the removal needs an approval.
     """
     if state is not None and (errors := refused_removals(state, cluster.spec, desired_of(cluster, lost).annotations, state.inventory)):
         raise InvalidSealCluster(errors)
-    if state is not None and (errors := refused_networks(state, cluster.spec) or refused_registrations(state, cluster.spec)):
+    if state is not None and (errors := refused_networks(state, cluster.spec) or refused_settings(state, cluster.spec)):
         raise InvalidSealCluster(errors)
     specs = {host.name: host for host in cluster.spec.hosts}
     inventory = state.inventory if state else {}

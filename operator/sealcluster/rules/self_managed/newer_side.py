@@ -19,7 +19,7 @@ from sealcluster.core.records.sides import LOCAL_LOGIN, Document, Side, Texts, d
 from sealcluster.core.state import StateRecord
 from sealcluster.render.kubeadm.value_types import type_errors
 from sealcluster.rules.add_ons.single_network import refused_networks
-from sealcluster.rules.kubeadm.kubelet_flags import refused_registrations
+from sealcluster.rules.kubeadm.refused_settings import refused_settings
 from sealcluster.rules.records.generations import has_texts, superseded
 from sealcluster.rules.records.running_spec import accepted_spec
 from sealcluster.rules.removal.removal_approval import refused_removals, unapproved_removal
@@ -349,7 +349,7 @@ def _operator_accepts(name: str, document: Document, state: StateRecord) -> bool
     spec, accepted = SealClusterSpec.model_validate(document["spec"]), accepted_spec(state)
     if accepted is not None and any(refused_inside(name, accepted, spec, state)):
         return False
-    if refused_removals(state, spec, document["annotations"]) or refused_networks(state, spec) or refused_registrations(state, spec):
+    if refused_removals(state, spec, document["annotations"]) or refused_networks(state, spec) or refused_settings(state, spec):
         return False
     return unapproved_removal(state, spec, document["annotations"], own_removal_approval(accepted or spec)) is None
 
