@@ -1,8 +1,7 @@
 """`make bench-scale`: measures one operator with very many clusters, and with one very large cluster.
 
 Separate processes simulate the machines and the API server. The benchmark measures the operator's start-up time, idle memory and CPU,
-the duration of a reconciliation, and API requests. It reports the two simulations separately. SSH and TLS are not included
-(docs/performance.md has their cost).
+the duration of a reconciliation, and API requests. It reports the two simulations separately. SSH and TLS are not included.
 """
 
 import argparse

@@ -9,6 +9,7 @@ A *patch* changes what kubeadm writes on one host.
 - What does a valid spec say in vain, so that it gets a warning? `spec_doubts.py`
 - Which settings does the kubelet of one host get? `kubelet_settings.py`
 - How do its flags change, and which edits of `init` and `join` are refused? `kubelet_flags.py`
+- Which edits of `spec.kubeadm` does a running cluster refuse, with those of `init` and `join`? `refused_settings.py`
 - Do new settings of a kubelet leave less room for pods, so that they need a drain? `kubelet_capacity.py`
 - Which version does a host run, and to which one does kubeadm upgrade it next? `kubernetes_versions.py`
 - Which taints must a Node have? `taints.py`
