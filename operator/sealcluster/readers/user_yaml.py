@@ -32,7 +32,9 @@ _VALUES_FIELD = "values"
 _OCTAL_OR_BASE_60 = re.compile(r"[-+]?0[0-9_]+|.*:.*")
 _INVISIBLE = re.compile("[\u00a0\u2007\u200b-\u200f\u202f\u2060\u3000\ufeff]")
 _RETYPE = "it has a no-break space or another invisible character: type the line again"
-_GLUED_KEY = re.compile(r" *\w+:[^\s/]")
+_GLUED_KEY = re.compile(r" *[\w.-]+:[^\s/:]")
+_OF_GLUED_KEY = ("mapping values are not allowed", "could not find expected ':'")
+"""What the parser says of the line after it."""
 _TYPOGRAPHIC = re.compile("[\u2018\u201c\u201e].*[\u2019\u201c\u201d]")
 
 
@@ -89,7 +91,7 @@ def _syntax_error(text: str, error: yaml.MarkedYAMLError) -> Unreadable:
         cause = _RETYPE
     elif number > 1 and _INVISIBLE.search(lines[number - 2]):  # after a key, it joins two lines
         number, cause = number - 1, _RETYPE
-    elif number > 1 and _GLUED_KEY.match(lines[number - 2]):  # it is a text then, which goes on in the next line
+    elif number > 1 and str(error.problem).startswith(_OF_GLUED_KEY) and _GLUED_KEY.match(lines[number - 2]):
         number, cause = number - 1, "put a space after the colon"
     else:
         cause = error.problem or "cannot be parsed"
