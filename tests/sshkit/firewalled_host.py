@@ -21,8 +21,17 @@ _INSTALL = """
 for command in iptables ip6tables; do
     for ending in '' -restore -save; do ln -sf xtables-nft-multi /usr/sbin/$command$ending; done
 done
-printf '#!/bin/sh\\n[ "$*" = "is-active firewalld.service" ] && [ -e /run/firewalld.pid ] && echo active\\n' >/usr/bin/systemctl
+cat >/usr/bin/systemctl <<'END'
+#!/bin/sh
+case $* in
+'is-active firewalld.service') [ -e /run/firewalld.pid ] && echo active ;;
+daemon-reload) find /etc/systemd/system >/run/known-units ;;
+*) exit 1 ;;
+esac
+END
 chmod +x /usr/bin/systemctl
+mkdir -p /etc/systemd/system
+systemctl daemon-reload
 mkdir -p /var/lib/sealcluster /var/log /run/dbus /tmp/proc
 # The host's /proc is read-only. These settings belong to its own network namespace.
 mount -t proc proc /tmp/proc
@@ -134,9 +143,10 @@ class FirewalledHost:
         self.script(assemble({**inputs.values, "R": "", "d": "/tmp/job"}, "base", "journal", "op", *recipe(op).scripts))
 
     def script(self, text: str) -> None:
-        """Run a script as a job is run."""
+        """Run a script as a job is run. Fails if it has added or removed a unit without telling systemd, which goes on with those that it knows."""
         self.file("/tmp/job/run").write_text(text)
         self.run("cd /tmp/job; sh -u run >&2")
+        assert self.run("find /etc/systemd/system") == self.run("cat /run/known-units")
 
     def _listen(self, name: str) -> None:
         self.inside(name, f"python3 /tmp/peer.py listen /tmp/{name} >/dev/null 2>&1 & until [ -e /tmp/{name} ]; do sleep 0.02; done")

@@ -43,14 +43,14 @@ put_guard() {
 		Type=oneshot
 		ExecStart=/bin/sh $guard_script
 	UNIT
-	replace_with_tmp "$guard_unit" && ln -s -f "$guard_unit" "$guard_link"
+	replace_with_tmp "$guard_unit" && ln -s -f "$guard_unit" "$guard_link" && systemctl daemon-reload
 }
 
-# Removes the table and its unit.
+# Removes the table and its unit. Until its reload, systemd would run the unit with each start of firewalld.
 remove_guard() {
 	[ -e "$guard_script" ] || return 0
 	! has_guard || echo "delete table $guard_table" | sh -c "$(nft_command)" || return 1
-	rm -f "$guard_link" "$guard_unit" "$guard_script"
+	rm -f "$guard_link" "$guard_unit"
 	rmdir "${guard_link%/*}" 2>/dev/null
-	return 0
+	systemctl daemon-reload && rm -f "$guard_script"
 }

@@ -6,6 +6,7 @@ systemctl stop "$timer.service" 2>/dev/null # it fails if there is none
 if [ -n "$reset" ]; then
 	reset_kubeadm
 	rm -f "$R/etc/systemd/system/kubelet.service.d/90-sealcluster-hosts.conf" # if its conversion has begun
+	systemctl daemon-reload
 	for path in "$(path_of kubelet)" "$(path_of containerd)" "$R/var/lib/containerd" "$R/etc/cni" "$R/var/lib/sealos"; do
 		[ ! -e "$path" ] || printf '%s\n' "${path#"$R"}"
 	done >out
