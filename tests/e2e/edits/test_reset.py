@@ -73,7 +73,10 @@ def test_a_half_made_cluster_with_a_dead_machine_is_deleted(here, fault):
     dead = machines["m3"].machine_id
     fault.power_off(lab, machines["m3"])
     here.plane.kubectl("delete", "sealcluster", "ha", "--wait=false")
-    stalled = here.stalled("LostHostNeedsAcknowledgement", seconds=240)
+    # Other conditions name the dead machine while the rest is still being cleaned.
+    here.told("the deletion to stall", lambda: here.condition("Stalled").get("status") == "True", 240)
+    stalled = here.condition("Stalled")
+    assert stalled["reason"] == "LostHostNeedsAcknowledgement"
     assert f"sealcluster.io/acknowledge-lost=m3={dead}" in stalled["message"]
     assert_as_before(here, "m1", "m2")
     here.plane.kubectl("annotate", "sealcluster", "ha", f"sealcluster.io/acknowledge-lost=m3={dead}")
