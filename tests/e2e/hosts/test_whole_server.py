@@ -86,7 +86,8 @@ def test_netplan_and_needrestart_leave_it_ready_and_the_pods_in_place(server):
 def test_a_restart_of_networkd_spares_the_routes_and_rules_of_a_pod_network(server):
     default_route = server.run("ip route show default")
     device = default_route[default_route.index("dev") + 1]
-    route, rule = f"198.51.100.0/24 dev {device} proto bird", "fwmark 0x7357 table 7357"
+    # As Calico's and Cilium's. A route through the device would go with its address, which this networkd removes and adds again.
+    route, rule = "blackhole 198.51.100.0/24 proto bird", "fwmark 0x7357 table 7357"
     server.run(f"ip route add {route} && ip rule add {rule}")
     server.run(f"systemctl restart systemd-networkd && /usr/lib/systemd/systemd-networkd-wait-online --interface {device}")
     assert server.run("ip route show 198.51.100.0/24") != []
