@@ -116,3 +116,8 @@ def pulling(machine: Machine, image: str) -> Iterator[list[str]]:
         yield results
     finally:
         results += machine.exec("cat /run/pulls; systemctl stop pulls").stdout.decode().splitlines()
+
+
+def reaches_push_port(machine, registry_host):
+    """Returns True if the machine can connect to the port for pushes of this registry host."""
+    return machine.exec(f"bash -c ': <>/dev/tcp/{registry_host.address}/{PUSH_PORT}'", check=False).returncode == 0

@@ -15,7 +15,7 @@ from labkit.docs import blocks
 from labkit.management import Management, reach_registry
 from labkit.manifests import ROOT
 from labkit.product import journal, wait_for
-from labkit.registry_logins import PUSH_PORT
+from labkit.registry_logins import reaches_push_port
 from labkit.releases import earlier, make
 from sealab.versions import KUBERNETES
 from sealcluster.rules.etcd.snapshots import SCHEDULED_JOB
@@ -31,6 +31,13 @@ def on_machine(machine):
     """The jobs that its journal knows, except the scheduled snapshots, and the processes of its services."""
     jobs = [(state, job) for state, job in journal(machine) if job != SCHEDULED_JOB]
     return jobs, machine.exec("systemctl show --property=MainPID,NRestarts containerd kubelet").stdout
+
+
+def assert_unchanged(machine, before, but_for):
+    """The machine is as `on_machine` has found it before, except that these jobs may have run since."""
+    (former_jobs, former_services), (jobs, services) = before, on_machine(machine)
+    assert (jobs[: len(former_jobs)], services) == (former_jobs, former_services)
+    assert {job for _, job in jobs[len(former_jobs) :]} <= but_for
 
 
 def containers(*machines):
@@ -60,10 +67,6 @@ def client_of_shop(management, kubeconfig):
 
 def change(management, **spec):
     management.cluster.kubectl("patch", "sealcluster", "shop", "--type=merge", "-p", json.dumps({"spec": spec}))
-
-
-def reaches_push_port(machine, registry_host):
-    return machine.exec(f"bash -c ': <>/dev/tcp/{registry_host.address}/{PUSH_PORT}'", check=False).returncode == 0
 
 
 def assert_role_edit_only_reads(management):
@@ -133,8 +136,7 @@ def test_an_upgrade_and_a_rollback_leave_clusters_alone(site, tmp_path):
     second = management.pod()
     assert second not in ("", first)
     wait_until_settled(management, "this release to find nothing to do")
-    steps, services = on_machine(m2)
-    assert ({step for _, step in steps[len(made[0]) :]} - {"fence", "registry-access"}, services) == (set(), made[1])
+    assert_unchanged(m2, made, but_for={"fence", "registry-access"})
 
     assert not reaches_push_port(m3, m2)
     assert_role_edit_only_reads(management)
@@ -153,9 +155,7 @@ def test_an_upgrade_and_a_rollback_leave_clusters_alone(site, tmp_path):
     run_helm("rollback", registry)
     assert management.pod() not in ("", second)
     wait_until_settled(management, "the earlier release to find nothing to do")
-    steps, services = on_machine(m2)
-    # A new operator writes its fencing number before its first snapshot.
-    assert ({step for _, step in steps[len(changed[0]) :]} - {"fence"}, services) == (set(), made[1])
+    assert_unchanged(m2, changed, but_for={"fence"})  # a new operator writes its fencing number before its first snapshot
     change(management, hosts=[{**here.row("m2", "control-plane"), "labels": {"rack": "b7"}}, here.row("m3", "worker")])
     wait_for("the label", lambda: cluster.get("node", "m2")["metadata"]["labels"].get("rack") == "b7", 60)
     assert running <= containers(m2, m3), "a container was started again"

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from labkit.product import IMAGES, wait_for
-from labkit.registry_logins import PULL_PORT, PUSH_PORT, ask, basic, can_write, capture, logins_on, pulling, search
+from labkit.registry_logins import PULL_PORT, PUSH_PORT, ask, basic, can_write, capture, logins_on, pulling, reaches_push_port, search
 from sealcluster.pki.registry import pull_keys
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200)]
@@ -65,15 +65,12 @@ def test_hosts_pull_what_the_login_of_the_secret_has_pushed(made):
 
 
 def test_other_machines_can_connect_for_a_push_only_while_the_spec_says_so(made):
-    def connects():
-        return made.worker.exec(f"bash -c ': <>/dev/tcp/{made.first.address}/{PUSH_PORT}'", check=False).returncode == 0
-
-    assert not connects()
+    assert not reaches_push_port(made.worker, made.first)
     with pulling(made.worker, IMAGE) as results:
         for registry, expected in (({"push": "Open"}, True), ({}, False)):
             made.document["spec"]["registry"] = registry
             made.here.apply(made.document, timeout=120)
-            assert connects() is expected
+            assert reaches_push_port(made.worker, made.first) is expected
     assert [line for line in results if "up to date" not in line] == []
 
 
