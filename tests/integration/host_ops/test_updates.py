@@ -29,6 +29,7 @@ exit "$(cat @ROOT@/code 2>/dev/null || echo 0)"
 """
 WATCHING = "crictl ps -q --label io.kubernetes.pod.namespace=kube-system -a"
 """The look for crashing pods. It changes nothing, and runs the more often the longer kubeadm takes."""
+FINDING_ETCD = "crictl ps -q --state Running --name ^etcd$"
 
 
 @pytest.fixture
@@ -52,7 +53,7 @@ def calls(m1):
         file = m1.file("/calls")
         lines = file.read_text().splitlines() if file.exists() else []
         file.unlink(missing_ok=True)
-        return [line for line in lines if not line.startswith(WATCHING)]
+        return [line for line in lines if not line.startswith((WATCHING, FINDING_ETCD))]
 
     return read
 

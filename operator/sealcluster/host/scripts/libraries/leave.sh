@@ -1,5 +1,5 @@
 # Takes this host's control plane out of service so that no client notices, and brings it back.
-# Uses: etcd leadership
+# Uses: etcd leadership node_lease
 
 # api_server_flag <name>: its value in the API server's manifest.
 api_server_flag() {
@@ -81,6 +81,7 @@ restart_containers() {
 		old=$(running_container "$name") || fail "$silent" 69
 		[ -n "$old" ] || continue # Kubelet is about to start it.
 		grace=30
+		case $name in kube-apiserver | etcd) keep_node_ready "$(api_server_flag secure-port)" ;; esac
 		[ "$name" != kube-apiserver ] || prepare_to_leave
 		stop_container "$name" "$grace" || fail "restarting $name: its container $old cannot be stopped"
 		stopped="$stopped $name=$old"

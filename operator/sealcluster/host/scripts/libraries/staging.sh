@@ -1,6 +1,6 @@
 # Replaces all static pods of the control plane in one restart. kubeadm would restart etcd under the running API server and then wait for each pod in
 # turn, for three minutes. It still writes the manifests, into in/staged, and finds them in place when it upgrades.
-# Uses: kubeadm kubelet upgrade leave static_pods api_server_files
+# Uses: kubeadm kubelet upgrade leave node_lease static_pods api_server_files
 
 cluster() {
 	kubectl --kubeconfig "$R/etc/kubernetes/admin.conf" --cache-dir /dev/null --request-timeout 20s -n kube-system "$@"
@@ -141,6 +141,7 @@ pods_are_mirrored() {
 
 # Puts the staged manifests in place. If the pods do not start, puts the former ones back, sets `crashed` to the pod at fault, and fails.
 replace_static_pods() {
+	keep_node_ready "$(api_server_flag secure-port)"
 	watching_pods exchange_static_pods && rm -f "$S/kubelet" && return
 	cause=$crashed
 	[ -n "$crashed" ] || [ -n "$(running_container etcd)" ] || crashed=etcd
@@ -167,6 +168,7 @@ upgrade_by_stages() {
 		upgrade_offline "$@" --etcd-upgrade=false
 	else
 		printf 'kubeadm replaces the static pods one after another\n'
+		keep_node_ready "$(api_server_flag secure-port)"
 		upgrade_offline "$@"
 	fi
 }
