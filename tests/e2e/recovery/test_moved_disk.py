@@ -6,6 +6,7 @@ import json
 import pytest
 
 from labkit.built_in import mirror_of
+from labkit.crds import COLLECTION, install
 from labkit.docs import blocks
 from labkit.host_scripts import attach_disk, empty_disk
 from labkit.manifests import ROOT
@@ -42,10 +43,11 @@ def recorded_mounts(here):
 
 
 @pytest.fixture(scope="module")
-def here(module_managed, tmp_path_factory):
-    """The operator of 0.3.0, and its cluster with a disk for etcd."""
+def here(module_managed, seal_plane, tmp_path_factory):
+    """The CRD and the operator of 0.3.0, and its cluster with a disk for etcd."""
     source = tmp_path_factory.mktemp("release")
     unpack(RELEASE, source)
+    seal_plane.install(source / "crds", COLLECTION)  # today's lacks fields of that operator's status
     with contextlib.ExitStack() as stack:
         mirror = stack.enter_context(mirror_of(KUBERNETES))
         managed = module_managed(2, SEALCLUSTER_MIRROR=mirror.url, PYTHONPATH=str(source / "operator"))
@@ -54,7 +56,8 @@ def here(module_managed, tmp_path_factory):
             run(managed, name, "touch /etc/fstab")
         run(managed, "old", "update-alternatives --set awk /usr/bin/mawk")  # 0.3.0 cannot set up a host with GNU awk
         run(managed, "old", f"{bound('/var/etcd-disk')} && mount {ETCD}")
-        document = managed.site.document([HOSTS["old"]], name="old")
+        # Without Open, today's operator restarts the registry to move its port to loopback.
+        document = managed.site.document([HOSTS["old"]], name="old", registry={"push": "Open"})
         document["spec"]["images"] = [{"name": "kubernetes", "ref": f"kubernetes:{KUBERNETES}"}, {"name": "flannel", "ref": FLANNEL}]
         managed.apply(document)
         managed.ready("old", 900)
@@ -98,6 +101,7 @@ def test_a_cluster_of_0_3_0_gets_its_markers_with_no_restart(here):
     before, steps = run(here, "old", processes), journal(machine(here, "old"))
     run(here, "old", f"test ! -e {RECORD}")
     here.operator.kill()
+    install(here.plane)
     del here.operator.settings["PYTHONPATH"]
     here.operator.start()
     here.apply(here.site.document([HOSTS["new"]], name="new", images=IMAGES[:2]))
