@@ -1,6 +1,5 @@
 """From bare machines to a cluster with one command, by the installed wheel and by the operator, with no image to find first."""
 
-import os
 import shutil
 import subprocess
 import sys
@@ -26,6 +25,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(3600)]  # newer versions may 
 NEXT, NEWEST = NEWER[0], NEWER[-1]
 BOTH = ["m1", "m2"]
 CGROUP_V1 = {**LAB_KUBEADM, "kubelet": {**LAB_KUBEADM["kubelet"], "failCgroupV1": False}}
+TIMER_SET, FENCED = ("done", "safeguards"), ("done", "fence")
 
 
 @pytest.fixture(scope="module")
@@ -54,7 +54,7 @@ class User:
         self.cluster = Cluster(site.kubeconfig("default"))
 
     def call(self, *words):
-        environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
+        environment = {name: value for name, value in self.site.environment().items() if name != "PYTHONPATH"}
         command = [self.program, *map(str, words)]
         done = subprocess.run(command, env=environment, cwd=self.site.folder, capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
@@ -133,14 +133,19 @@ def test_the_operator_creates_a_cluster_and_a_newer_one_adds_only_a_host(managed
             here.apply(document)
             here.ready(seconds=1200)
 
+        def jobs_of(name):
+            return journal(machines[name], safeguards=True)
+
         apply("m2")
         cluster = here.cluster()
         assert kubelets(cluster) == {version}
         assert_pods_connected(cluster, BOTH)
 
         wait_for_copies(machines, ["m1"])
+        here.told("the timers, which follow Ready", lambda: all(TIMER_SET in jobs_of(name) for name in BOTH), 120)
         here.operator.kill()
-        before = {name: (journal(machines[name]), condition_of(machines[name])) for name in BOTH}
+        jobs = {name: jobs_of(name) for name in BOTH}
+        conditions = {name: condition_of(machines[name]) for name in BOTH}
         shutil.rmtree(here.operator.settings["SEALCLUSTER_STORE"])
         machines["m1"].exec("rm -r /var/lib/sealcluster/store/*")  # otherwise the operator would take the image from this cache
         here.operator.settings["PYTHONPATH"] = str(with_a_newer_recipe(tmp_path / "newer"))
@@ -148,11 +153,15 @@ def test_the_operator_creates_a_cluster_and_a_newer_one_adds_only_a_host(managed
         here.operator.start()
         apply("m2", "m3")
         assert any("/kubelet " in line for line in mirror.requests()[asked:]), "the image was built again"
+        here.told("the timer of m1 to get the new spec", lambda: {FENCED, TIMER_SET} <= set(jobs_of("m1")[len(jobs["m1"]) :]), 120)
 
     content = "cd /var/lib/sealos/data/ha/rootfs && sha256sum built-from.json scripts/*"
     assert machines["m3"].exec(content).stdout == machines["m2"].exec(content).stdout
     assert machines["m3"].exec("test -e /etc/newer-recipe", check=False).returncode == 1
-    for name, (jobs, condition) in before.items():
-        assert journal(machines[name]) == jobs
-        assert condition_of(machines[name]) == condition
+    # The backups of m1 must carry the new spec, and a new operator writes its fencing number before its first job on a host.
+    for name, later_steps in {"m1": {"fence", "safeguards"}, "m2": set()}.items():
+        now, known = jobs_of(name), len(jobs[name])
+        assert now[:known] == jobs[name]
+        assert {step for _, step in now[known:]} == later_steps
+        assert condition_of(machines[name]) == conditions[name]
     assert_pods_connected(cluster, ["m2", "m3"])
