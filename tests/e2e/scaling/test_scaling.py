@@ -3,7 +3,7 @@
 import pytest
 
 from labkit.cleanliness import assert_clean, picture
-from labkit.product import commands, journal, registry_addresses, wait_for
+from labkit.product import commands, journal, registry_addresses, wait_for, wait_for_copies
 from labkit.traffic import ApiClient, ServiceClient
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400)]
@@ -17,6 +17,11 @@ def received(machine):
 def jobs_of(machine):
     """The steps that have begun on a machine, but for the one that gives its timer the new spec for the backups."""
     return [step for state, step in journal(machine) if state == "started"]
+
+
+def has_timer(machine):
+    """Whether the job that sets the timer for backups has ended."""
+    return ("done", "safeguards") in journal(machine, safeguards=True)
 
 
 def hello_url(cluster):
@@ -33,6 +38,8 @@ def test_workers_and_masters_come_and_go_under_load(managed, tmp_path):
     here.ready()
     cluster = here.cluster()
     wait_for("hello to run", lambda: any(p["status"]["phase"] == "Running" for p in cluster.pods("app=hello", "default")), 90)
+    wait_for_copies(machines, ["m1"])
+    here.told("the workers' timers, which follow Ready", lambda: has_timer(machines["m4"]) and has_timer(machines["m5"]), 120)
     masters = [machines["m1"].address]
     api = ApiClient(cluster.kubeconfig, lambda: masters, tmp_path)
     service = ServiceClient(machines["m4"], hello_url(cluster))
