@@ -14,7 +14,7 @@ from labkit.worker_clients import Writer
 from sealab.machines.systems import UBUNTU
 from sealab.versions import OLDER, PREVIOUS
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(3600)]
+pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(3600)]
 
 CONTROL_PLANE, WORKERS = ["m1", "m2", "m3"], ["m4", "m5"]
 VERSIONS = (*OLDER, PREVIOUS)

@@ -40,6 +40,7 @@ def runtimes(cluster):
     return {node["metadata"]["name"]: node["status"]["nodeInfo"]["containerRuntimeVersion"] for node in cluster.get("nodes")["items"]}
 
 
+@pytest.mark.alone
 def test_two_networks_flags_a_floating_address_and_encrypted_secrets_survive(site):
     here = site(*numbered(4, disk_gib=12, system=UBUNTU), images=[IMAGE])
     *control_plane, worker = here.lab.machines.values()

@@ -9,7 +9,7 @@ from labkit.product import wait_for
 from labkit.traffic import ServiceClient
 from sealab.versions import KUBERNETES, PREVIOUS
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]  # the previous version may have to be built first
+pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(1800)]  # the previous version may have to be built first
 
 WORKERS = ("m2", "m3")
 OTHERS = ("lab-cni:v1", "hello:v1")

@@ -5,7 +5,7 @@ import pytest
 from labkit.traffic import ServiceClient
 from sealab.versions import KUBERNETES
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]  # the images may have to be built first
+pytestmark = [pytest.mark.lab, pytest.mark.alone, pytest.mark.timeout(1800)]  # the images may have to be built first
 
 IMAGES = (f"kubernetes:{KUBERNETES}", "lab-cni:v1", "hello:v1")
 RACKS = {"m2": "a", "m3": "b", "m4": "a", "m5": "b"}
