@@ -46,4 +46,7 @@ def test_only_the_operator_is_replaced(site, tmp_path, release):
     assert other_containers(new) == containers
     new.patch(*OWN, {"op": "add", "path": "/spec/rollout/removalApproval", "value": "Large"})
     new.wait(*OWN)
-    assert new.seal(*OWN)["spec"]["rollout"]["removalApproval"] == "Large", "the CRD is the new one too"
+    assert new.seal(*OWN)["spec"]["rollout"]["removalApproval"] == "Large"
+    (served,) = new.cluster.get("crd", "sealclusters.sealcluster.io")["spec"]["versions"]
+    rollout = served["schema"]["openAPIV3Schema"]["properties"]["spec"]["properties"]["rollout"]
+    assert "topologyKey" in rollout["properties"], "the CRD is the new one too: no earlier one has this field"
