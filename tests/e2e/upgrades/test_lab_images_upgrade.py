@@ -5,6 +5,7 @@ import pytest
 from labkit.by_hand import ROOTFS, ByHand
 from labkit.images import ClusterImages
 from labkit.machines import Machines
+from labkit.product import wait_for
 from sealab.versions import KUBERNETES, PREVIOUS
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1800)]  # the previous version may have to be built first
@@ -35,12 +36,13 @@ def test_an_upgrade_by_hand(machines: Machines, cluster_image: ClusterImages) ->
     machine.exec("systemctl restart kubelet")
     hand.wait_ready()
     assert _versions(hand) == {KUBERNETES}
-    running = {
-        container["image"]
-        for pod in hand.get("pods -n kube-system -l tier=control-plane")["items"]
-        for container in pod["spec"]["containers"]
-    }
-    assert f"registry.k8s.io/kube-apiserver:{KUBERNETES}" in running
+    # The new kubelet deletes the copies of the static pods in the API, and creates them again.
+    wait_for("the new API server's pod", lambda: f"registry.k8s.io/kube-apiserver:{KUBERNETES}" in _images(hand), 120, 2)
+
+
+def _images(hand: ByHand) -> set[str]:
+    pods = hand.get("pods -n kube-system -l tier=control-plane")["items"]
+    return {container["image"] for pod in pods for container in pod["spec"]["containers"]}
 
 
 def _versions(hand: ByHand) -> set[str]:
