@@ -356,6 +356,11 @@ def journal(machine: Machine, *, safeguards: bool = False) -> list[tuple[str, st
     return [(words[2], words[3]) for words in map(str.split, lines) if len(words) == 8 and (safeguards or words[3] != "safeguards")]
 
 
+def has_timer(machine: Machine) -> bool:
+    """Returns True once the job that sets the timer for backups has ended."""
+    return ("done", "safeguards") in journal(machine, safeguards=True)
+
+
 def wait_for_copies(machines: Mapping[str, Machine], masters: Sequence[str]) -> None:
     """Waits until each of these control-plane hosts has its copies of the registry and of the images. They may follow Ready."""
 

@@ -12,7 +12,7 @@ from labkit.add_ons import pretend_queue
 from labkit.built_in import assert_pods_connected, mirror_of
 from labkit.cluster import Cluster
 from labkit.manifests import ROOT
-from labkit.product import LAB_KUBEADM, journal, wait_for_copies
+from labkit.product import LAB_KUBEADM, has_timer, journal, wait_for_copies
 from labkit.recipes import recipe_files
 from sealab.machines.systems import SUDO_USER
 from sealab.mirror import FLANNEL
@@ -142,7 +142,7 @@ def test_the_operator_creates_a_cluster_and_a_newer_one_adds_only_a_host(managed
         assert_pods_connected(cluster, BOTH)
 
         wait_for_copies(machines, ["m1"])
-        here.told("the timers, which follow Ready", lambda: all(TIMER_SET in jobs_of(name) for name in BOTH), 120)
+        here.told("the timers, which follow Ready", lambda: all(has_timer(machines[name]) for name in BOTH), 120)
         here.operator.kill()
         jobs = {name: jobs_of(name) for name in BOTH}
         conditions = {name: condition_of(machines[name]) for name in BOTH}

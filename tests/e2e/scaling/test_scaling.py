@@ -3,7 +3,7 @@
 import pytest
 
 from labkit.cleanliness import assert_clean, picture
-from labkit.product import commands, journal, registry_addresses, wait_for, wait_for_copies
+from labkit.product import commands, has_timer, journal, registry_addresses, wait_for, wait_for_copies
 from labkit.traffic import ApiClient, ServiceClient
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(2400)]
@@ -17,11 +17,6 @@ def received(machine):
 def jobs_of(machine):
     """The steps that have begun on a machine, but for the one that gives its timer the new spec for the backups."""
     return [step for state, step in journal(machine) if state == "started"]
-
-
-def has_timer(machine):
-    """Whether the job that sets the timer for backups has ended."""
-    return ("done", "safeguards") in journal(machine, safeguards=True)
 
 
 def hello_url(cluster):
