@@ -18,8 +18,8 @@ keep_node_ready() {
 renew_node_lease() {
 	lease=$(sed -n 's/^ *- --name=//p' "$R/etc/kubernetes/manifests/etcd.yaml")
 	for server in $lease_servers; do
-		kubectl --kubeconfig "$R/etc/kubernetes/kubelet.conf" --server "https://$server:$port" --tls-server-name kubernetes --cache-dir /dev/null \
-			--request-timeout 3s -n kube-node-lease patch lease "$lease" --type=merge \
+		kubectl --kubeconfig "$R/etc/kubernetes/kubelet.conf" --cache-dir /dev/null --request-timeout 3s \
+			--server "https://$server:$port" --tls-server-name kubernetes -n kube-node-lease patch lease "$lease" --type=merge \
 			-p "{\"spec\":{\"renewTime\":\"$(date -u +%Y-%m-%dT%H:%M:%S.000000Z)\"}}" && return
 	done
 }
