@@ -207,6 +207,29 @@ def test_an_adopted_cluster_gets_its_copies_with_the_conversion():
     simulate(cluster(*HOSTS), scenario)
 
 
+def test_the_first_host_of_an_adoption_stays_the_registry_when_the_hosts_are_sorted_for_the_conversion():
+    async def scenario(sim):
+        await adopt(sim, "m2", "m1", "m3", "w1")
+        await sim.settled()
+        await sim.apply(with_names(adopted(*HOSTS, images=BUILT_IN)))
+        assert addresses(sim, "w1") == ["m2", "m1", "m3"]
+
+    simulate(cluster(*HOSTS), scenario)
+
+
+def test_a_converted_cluster_gets_its_copies_when_its_only_registry_host_loses_the_role():
+    async def scenario(sim):
+        hosts = cluster(*HOSTS, roles={"m2": BOTH}).dump()["hosts"]
+        await adopt(sim, *HOSTS, hosts=hosts)
+        await sim.settled()
+        await sim.apply(with_names(adopted(*HOSTS, hosts=hosts, images=BUILT_IN)))
+        assert addresses(sim, "w1") == ["m2"]
+        await sim.apply(with_names(adopted(*HOSTS, images=BUILT_IN)))
+        assert addresses(sim, "w1") == ["m2", "m1", "m3"]
+
+    simulate(cluster(*HOSTS), scenario)
+
+
 @pytest.mark.parametrize(("taint", "effect"), [("not-ready", "NoExecute"), ("network-unavailable", "NoSchedule")])
 def test_a_run_does_not_end_while_a_new_node_that_is_ready_still_keeps_coredns_away(monkeypatch, taint, effect):
     add_node = ModelKube.add_node

@@ -9,6 +9,7 @@ from typing import Annotated, Any
 import typer
 
 from sealcluster.api import Host, SealCluster
+from sealcluster.api.roles import Role
 from sealcluster.cli import errors
 from sealcluster.cli.context import Context, emit
 from sealcluster.cli.errors import print_message
@@ -61,8 +62,9 @@ def adopt(
     if any(check.blocks for check in checks):
         raise typer.Exit(errors.BLOCKED)
     echo("\n".join(differences.lines(cluster.differences())), err=True)
-    hosts = [_host(node, cluster, spec["hosts"][0]) for node in cluster.first.nodes]
-    spec.update(cluster.settings(), hosts=sorted(hosts, key=lambda host: host["roles"]))
+    nodes = {node.name: node for node in cluster.first.nodes}
+    hosts = [_host(nodes[name], roles, cluster, spec["hosts"][0]) for name, roles in cluster.roles().items()]
+    spec.update(cluster.settings(), hosts=hosts)
     validated(document)
     emit(document, Format.YAML if output.format is Format.TEXT else output.format)
     if keys.files:
@@ -100,11 +102,10 @@ def _reach(cluster: SealCluster, node: ForeignNode) -> Host:
     return cluster.spec.hosts[0].model_copy(update={"name": node.name, "address": node.address, "port": None, "forwarded": None})
 
 
-def _host(node: ForeignNode, cluster: ForeignCluster, given: dict[str, Any]) -> dict[str, Any]:
+def _host(node: ForeignNode, roles: list[Role], cluster: ForeignCluster, given: dict[str, Any]) -> dict[str, Any]:
     """Returns the entry of spec.hosts. `given`: how the user reaches the first host."""
     inspection = cluster.hosts[node.name]
-    roles = ["control-plane" if inspection.is_control_plane else "worker", *(["registry"] if inspection.serves_registry else [])]
-    host: dict[str, Any] = {"name": node.name, "address": node.address, "roles": roles}
+    host: dict[str, Any] = {"name": node.name, "address": node.address, "roles": [role.value for role in roles]}
     if (inspection.runtime.root, inspection.runtime.snapshotter) != (Runtime().root, Runtime().snapshotter):
         host["env"] = {"criData": inspection.runtime.root, "criSnapshotter": inspection.runtime.snapshotter}
     if inspection is not cluster.first:

@@ -10,6 +10,7 @@ from typing import Any
 
 from sealcluster.api import Network, Reason
 from sealcluster.api.network import SEALOS_SUBNETS, Endpoint
+from sealcluster.api.roles import Role
 from sealcluster.api.scalars import is_ipv4, is_ipv4_network
 from sealcluster.core.errors import TerminalError
 from sealcluster.core.facts import ObservedMember
@@ -56,6 +57,21 @@ class ForeignCluster:
     def version(self) -> str:
         """The Kubernetes version of the first host's API server, which is empty if it is unknown."""
         return version_in_tag(self.first.facts.pod_images.get(API_SERVER_MANIFEST, ""))
+
+    def roles(self) -> dict[str, list[Role]]:
+        """Return the roles of the hosts that were reached, in the order for `spec.hosts`.
+
+        A host with sealos' registry gets the role registry, because its images must not be lost. If that is one control-plane host, it
+        only comes first, which keeps the registry there too: with the role, the other control-plane hosts would get no copies.
+        """
+        serving = {name for name, inspection in self.hosts.items() if inspection.serves_registry}
+        is_default_place = len(serving) == 1 and serving <= self.control_plane.keys()
+        roles = {}
+        for name in sorted(self.hosts, key=lambda name: (name not in self.control_plane, name not in serving)):
+            roles[name] = [Role.CONTROL_PLANE if name in self.control_plane else Role.WORKER]
+            if name in serving and not is_default_place:
+                roles[name].append(Role.REGISTRY)
+        return roles
 
     def settings(self) -> dict[str, Any]:
         """Return the parts of the cluster's spec that do not concern single hosts.

@@ -19,6 +19,7 @@ from sealcluster.render.foreign_cluster import with_edits
 from sealcluster.render.kubeadm.inputs import ClusterInputs, KubeadmDocuments
 from sealcluster.rules.adoption.differences import Outcome, Target
 from sealcluster.rules.adoption.foreign_cluster import ForeignCluster
+from tables import table
 from unit.core.views import spec
 from unit.rules.adoption.inspections import NODE, STORED, cluster, pod
 
@@ -93,6 +94,23 @@ def test_other_edits_stop_only_the_conversion():
 
 def test_the_name_of_a_load_balancer_at_another_port_is_not_taken():
     assert "domain" not in cluster({"controlPlaneEndpoint": "api.example:8443"}).settings().get("endpoint", {})
+
+
+@table(
+    "serving, order, with_role",
+    {
+        "no host has a registry": ((), "m1 m2 a1", ()),
+        "one control-plane host has it, so all get copies": (("m2",), "m2 m1 a1", ()),
+        "a worker has it": (("a1",), "m1 m2 a1", ("a1",)),
+        "two control-plane hosts have it": (("m1", "m2"), "m1 m2 a1", ("m1", "m2")),
+    },
+)
+def test_the_registry_stays_where_sealos_has_it(serving, order, with_role):
+    control_plane, worker = cluster().first, cluster(facts={"manifests": frozenset()}).first
+    hosts = {"a1": worker, "m1": control_plane, "m2": control_plane}
+    roles = ForeignCluster(control_plane, {name: replace(hosts[name], serves_registry=name in serving) for name in hosts}, now=0.0).roles()
+    assert list(roles) == order.split()
+    assert roles == {name: ["worker" if name == "a1" else "control-plane"] + ["registry"] * (name in with_role) for name in hosts}
 
 
 def test_sealos_registry_and_address_are_kept():
